@@ -275,7 +275,8 @@ public record Apis(
                 backend.quotas().fetch(),
                 timeouts,
                 backend.gateway()::nowMillis,
-                executor);
+                executor,
+                backend.gateway().listener());
         QueueApis queues = QueueApis.create(shares, groups);
         SchedulerApi scheduler = new SchedulerApi(
                 access,

@@ -155,6 +155,11 @@ final class ApiWiring {
                 .map(usage -> new Finding(Problem.CAPACITY_LOW, usage.name(), usage.describe()))
                 .toList());
         checks.add(coordinators.backgroundWork::findings);
+        checks.add(() -> coordinators
+                .shares
+                .fullGroups()
+                .map(name -> new Finding(Problem.QUEUE_MEMORY_FULL, "share group " + name, "its memory is full"))
+                .toList());
         checks.add(() -> resources.progress.problems().entrySet().stream()
                 .map(broker -> new Finding(
                         broker.getValue().isWithdrawn() ? Problem.BROKER_WITHDRAWN : Problem.BROKER_STALLED,

@@ -75,6 +75,7 @@ final class CoordinatorWiring {
     final SchemaResolver schemaResolver;
     final PartitionReader reader;
     final RouteCoordinator routes;
+    final ShareCoordinator shares;
     final BackgroundWorkMonitoring backgroundWork;
 
     private final ProcessResources resources;
@@ -121,10 +122,11 @@ final class CoordinatorWiring {
         this.schemaResolver = new SchemaResolver(schemas);
         node.tiering.connect(new SchemaArchive(schemas));
         this.routes = newRouteCoordinator();
+        this.shares = newShareCoordinator();
         List<CoordinatorType<?, ?, ?>> types = List.of(
                 newGroupCoordinator(),
                 newTransactionCoordinator(),
-                newShareCoordinator(),
+                shares,
                 newScheduler(),
                 routes,
                 newSchemaCoordinator());

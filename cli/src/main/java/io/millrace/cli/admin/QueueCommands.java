@@ -136,6 +136,9 @@ public final class QueueCommands extends CommandGroup {
                     + Text.count(group.members().size(), "member", "members")
                     + ", coordinator " + group.coordinator()
                     + (group.paused() ? ", paused by its circuit breaker" : "") + "\n\n"
+                    + (group.memoryFull()
+                            ? "Its memory is full, so messages may wait behind others. See millrace cluster status.\n\n"
+                            : "")
                     + (group.partitions().isEmpty() ? "" : partitions + "\n") + backlogs(group)
                     + (group.members().isEmpty() ? "" : members + "\n")
                     + settingsTable(group.settings());

@@ -144,8 +144,8 @@ public final class BackupCommands extends CommandGroup {
                 throw new CliException("the backup is incomplete; finish it with `millrace backup create`");
             } else if (point == null && manifest.unfinished()) {
                 throw new CliException(
-                        "the latest run is incomplete; finish it with `millrace backup create`, or use the last complete one with --point "
-                                + latest);
+                        "the latest run is incomplete; finish it with `millrace backup create`, or use the"
+                                + " last complete one with --point " + latest);
             } else if (number <= manifest.pruned() || number > latest) {
                 throw new CliException("--point is " + number + ", but the backup has the points "
                         + (manifest.pruned() + 1) + " to " + latest);

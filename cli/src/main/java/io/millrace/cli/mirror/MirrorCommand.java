@@ -18,7 +18,8 @@ import picocli.CommandLine.Option;
         description = {
             "Copy topics, settings and group offsets from Kafka or Millrace.",
             "",
-            "Records keep their offsets. The mirror runs until it is stopped, and a new run continues where the last one ended."
+            "Records keep their offsets. The mirror runs until it is stopped, and a new run continues where"
+                    + " the last one ended."
         })
 public final class MirrorCommand extends ClientCommand {
     @Option(

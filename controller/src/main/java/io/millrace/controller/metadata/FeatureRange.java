@@ -46,6 +46,9 @@ public record FeatureRange(int min, int max) {
     /** The level that adds offset gaps to topics, and checkpoints to the seals of a standby (decision 081). */
     public static final int CHECKPOINTS = 4;
 
+    /** The level from which a share group keeps its retries in lanes. */
+    public static final int RETRY_LANES = 4;
+
     /** The levels that this build supports. */
     public static final FeatureRange SUPPORTED = new FeatureRange(1, 4);
 

@@ -28,6 +28,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -38,6 +39,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.AdminClient;
 import org.junit.jupiter.api.AfterAll;
@@ -101,6 +103,47 @@ class WorkQueueTest {
         ShareGroupDescription group = admin.describeGroup("ordered");
         assertThat(group.members()).isEmpty();
         assertThat(group.partitions().get(0).startOffset()).isEqualTo(50);
+    }
+
+    @Test
+    void failingHandlerDoesNotMakeOtherMessagesWaitForALongJob() throws Exception {
+        create("long", Map.of("max.retries", "1", "retry.backoff.ms", "0", "lease.ms", "600000"));
+        send("long", "key", "slow", "bad");
+        CountDownLatch failures = new CountDownLatch(2);
+        try (QueueConsumer consumer = client.queue("long", List.of("long"), QueueSettings.DEFAULT.withWorkers(2))) {
+            var unused = consumer.processAsync(message -> {
+                if (valueOf(message).equals("bad")) {
+                    failures.countDown();
+                    throw new IOException("always");
+                }
+                failures.await();
+            });
+            assertThat(failures.await(WAIT.toSeconds(), TimeUnit.SECONDS)).isTrue();
+        }
+    }
+
+    @Test
+    void headerGivesThePriorityAndOnlyDeliveriesCountAsFetched() throws Exception {
+        create("counted", Map.of("priority", "headers.priority"));
+        try (Producer producer = client.newProducer()) {
+            IntStream.range(0, 100)
+                    .mapToObj(i -> producer.send(ProducerRecord.of("counted", Bytes.utf8("" + i))
+                            .withHeader("priority", Bytes.utf8(i == 99 ? "9" : "0"))))
+                    .toList()
+                    .forEach(CompletableFuture::join);
+        }
+        try (QueueConsumer consumer = client.queue("counted", "counted")) {
+            consumer.ready().get();
+            Await.until("all is scanned", () -> admin.describeGroup("counted").unscanned() == 0);
+            assertThat(consumer.receive(1, WAIT)).map(WorkQueueTest::valueOf).containsExactly("99");
+            Await.untilAsserted(() -> {
+                try (InputStream in =
+                        CLUSTER.http(1).resolve("/metrics").toURL().openStream()) {
+                    assertThat(new String(in.readAllBytes(), StandardCharsets.UTF_8))
+                            .contains("millrace_fetch_records_total{topic=\"counted\"} 1.0");
+                }
+            });
+        }
     }
 
     @Test

@@ -156,6 +156,9 @@ public final class RecordClassifier {
     }
 
     private static Optional<Integer> toLevel(Object value) {
+        if (value instanceof String text) { // A header is always a string.
+            return text.matches("[0-9]") ? Optional.of(Integer.valueOf(text)) : Optional.empty();
+        }
         double number = value instanceof Number it ? it.doubleValue() : -1;
         return number >= 0 && number <= LEVEL_MAX && number == Math.rint(number)
                 ? Optional.of((int) number)

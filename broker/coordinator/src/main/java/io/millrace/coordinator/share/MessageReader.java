@@ -5,6 +5,7 @@ import io.millrace.coordinator.transfer.PartitionReader;
 import io.millrace.coordinator.transfer.model.ReadResult;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.BatchStamp;
+import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -25,6 +26,9 @@ public final class MessageReader {
     /** A record with the stamp of its batch. A redriven message has its original offset and headers, and no stamp. */
     public record Found(StoredRecord record, BatchStamp stamp) implements Outcome {}
 
+    /** The stored batch of a message. All its records were requested, and they share this instance. */
+    public record InBatch(RecordBatch batch) implements Outcome {}
+
     /** Why a message has no record. */
     public enum Missing implements Outcome {
         /** The partition has confirmed that the record no longer exists. */
@@ -34,10 +38,17 @@ public final class MessageReader {
     }
 
     private final PartitionReader reader;
+    private final boolean keepsBatches;
 
     /** @param readCommitted whether aborted records count as deleted, and those of open transactions as unavailable */
     public MessageReader(PartitionReader reader, boolean readCommitted) {
+        this(reader, readCommitted, false);
+    }
+
+    /** @param keepsBatches whether outcomes may be {@link InBatch}, which saves decoding and copying */
+    public MessageReader(PartitionReader reader, boolean readCommitted, boolean keepsBatches) {
         this.reader = reader.withIsolation(readCommitted);
+        this.keepsBatches = keepsBatches;
     }
 
     /**
@@ -49,10 +60,17 @@ public final class MessageReader {
     public CompletionStage<List<Outcome>> read(
             List<MessageLocation> messages, int bytesMax, OptionalLong timeoutMillis) {
         Map<PartitionKey, IntStream.Builder> indexes = new TreeMap<>();
+        IntStream.Builder current = IntStream.builder();
+        boolean hasRedriven = false;
         for (int i = 0; i < messages.size(); i++) {
-            indexes.computeIfAbsent(messages.get(i).payloadPartition(), absent -> IntStream.builder())
-                    .add(i);
+            PartitionKey partition = messages.get(i).payloadPartition();
+            if (i == 0 || !partition.equals(messages.get(i - 1).payloadPartition())) {
+                current = indexes.computeIfAbsent(partition, absent -> IntStream.builder());
+            }
+            current.add(i);
+            hasRedriven |= messages.get(i).redriven();
         }
+        boolean isAsStored = keepsBatches && !hasRedriven;
         Outcome[] outcomes = new Outcome[messages.size()];
         Arrays.fill(outcomes, Missing.UNREAD);
         List<CompletableFuture<?>> reads = new ArrayList<>();
@@ -61,15 +79,25 @@ public final class MessageReader {
             long[] offsets = new long[wanted.length];
             Arrays.setAll(offsets, i -> messages.get(wanted[i]).payloadOffset());
             CompletableFuture<ReadResult> read =
-                    reader.readAt(partition, offsets, bytesMax).toCompletableFuture();
+                    reader.readAt(partition, offsets, bytesMax, isAsStored).toCompletableFuture();
             if (timeoutMillis.isPresent()) {
                 read = read.orTimeout(timeoutMillis.getAsLong(), TimeUnit.MILLISECONDS);
             }
             reads.add(read.thenAccept(result -> {
                 long[] found = new long[result.records().size()];
                 Arrays.setAll(found, i -> result.records().get(i).offset());
+                List<InBatch> batches =
+                        result.wholeBatches().stream().map(InBatch::new).toList();
+                long[] lastOffsets = result.wholeBatches().stream()
+                        .mapToLong(RecordBatch::lastOffset)
+                        .toArray();
                 for (int index : wanted) {
-                    outcomes[index] = outcomeOf(messages.get(index), result, found);
+                    long offset = messages.get(index).payloadOffset();
+                    int at = Arrays.binarySearch(lastOffsets, offset);
+                    int next = at < 0 ? -at - 1 : at;
+                    boolean isInBatch =
+                            next < batches.size() && batches.get(next).batch().baseOffset() <= offset;
+                    outcomes[index] = isInBatch ? batches.get(next) : outcomeOf(messages.get(index), result, found);
                 }
             }));
         });

@@ -80,6 +80,11 @@ public final class ShareCoordinator
         return loaded.stream().map(ShareStateMachine::load).mapToInt(figure).sum();
     }
 
+    /** Returns the names of this broker's groups that have reached their limit on memory. */
+    public Stream<String> fullGroups() {
+        return loaded.stream().flatMap(machine -> machine.load().fullGroups().stream());
+    }
+
     /** Returns the backlogs of this broker's groups, which are up to 5 s old. */
     public Stream<BacklogReport> backlogs() {
         return loaded.stream().flatMap(machine -> machine.load().backlogs().stream());

@@ -58,7 +58,7 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
     private final boolean readCommitted;
 
     public PartitionReader(Supplier<ClusterMetadata> metadata, PartitionGateway gateway) {
-        this(new TransferPool("internal-reader"), new TopicResolver(metadata), gateway, true);
+        this(new TransferPool("internal-reader"), new TopicResolver(metadata), gateway.withoutMetrics(), true);
     }
 
     private PartitionReader(TransferPool pool, TopicResolver topics, PartitionGateway gateway, boolean readCommitted) {
@@ -120,15 +120,21 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
         return pool.submit(
                 0,
                 () -> readAt(
-                        partition, offsets.stream().mapToLong(Long::longValue).toArray(), bytesMax));
+                        partition, offsets.stream().mapToLong(Long::longValue).toArray(), bytesMax, false));
     }
 
-    /** Like the other overload, but starts on the caller's thread, and sorts the array. */
-    public CompletionStage<ReadResult> readAt(PartitionKey partition, long[] offsets, int bytesMax) {
+    /**
+     * Like the other overload, but starts on the caller's thread, and sorts the array.
+     *
+     * @param keepsBatches whether a batch whose records are all wanted is returned as it is stored
+     */
+    public CompletionStage<ReadResult> readAt(
+            PartitionKey partition, long[] offsets, int bytesMax, boolean keepsBatches) {
         Arrays.sort(offsets);
         int count = offsets.length;
         Selection selection = new Selection(count == 0 ? 0 : offsets[0], offsets, count, bytesMax);
         selection.sizesAreKnown = true;
+        selection.keepsBatches = keepsBatches;
         return fetch(partition, selection, 0, result -> result);
     }
 
@@ -243,7 +249,14 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
     private <T> CompletionStage<T> decode(
             PartitionKey partition, Selection selection, PartitionReply.Fetched fetched, Function<ReadResult, T> then) {
         long from = selection.next;
+        int keptBefore = selection.wholeBatches.size();
         boolean hasCapacity = selection.addAll(fetched.batches().batches());
+        List<RecordBatch> kept = selection.wholeBatches.subList(keptBefore, selection.wholeBatches.size());
+        if (2L * kept.stream().mapToInt(RecordBatch::sizeInBytes).sum()
+                < fetched.batches().sizeBytes()) {
+            // A few small batches must not keep the whole fetch in memory.
+            kept.replaceAll(batch -> RecordBatch.at(Bytes.wrap(batch.bytes().toByteArray()), 0));
+        }
         if (!selection.copies
                 && selection.records.isEmpty()
                 && selection.next > from
@@ -263,13 +276,15 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
                 selection.next,
                 fetched.logStartOffset(),
                 fetched.lastStableOffset(),
-                false)));
+                false,
+                selection.wholeBatches)));
     }
 
     /** The progress of one read. One thread uses it at a time. */
     private static final class Selection {
         final List<StoredRecord> records = new ArrayList<>();
         final List<BatchStamp> stamps = new ArrayList<>();
+        final List<RecordBatch> wholeBatches = new ArrayList<>();
 
         /** In ascending order, or null to select every offset. */
         final long @Nullable [] wanted;
@@ -278,6 +293,7 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
         final int bytesMax;
         long bytes;
         boolean copies = true;
+        boolean keepsBatches;
 
         /** Whether the caller has chosen offsets that fit, including header overhead, and needs all of them. */
         boolean sizesAreKnown;
@@ -338,7 +354,11 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
         boolean addAll(List<RecordBatch> batches) {
             for (RecordBatch batch : batches) {
                 boolean isWanted = wantedFrom(batch.baseOffset()) < batch.nextOffset();
-                if (isWanted && !batch.isControl() && !add(batch.cursor(), BatchStamp.of(batch))) {
+                if (keepsBatches && isWhollyWanted(batch)) {
+                    wholeBatches.add(batch);
+                } else if (!copies && !records.isEmpty() && records.size() + batch.recordCount() > recordsMax) {
+                    return false; // A scan that ends between batches lets them be delivered whole.
+                } else if (isWanted && !batch.isControl() && !add(batch.cursor(), BatchStamp.of(batch))) {
                     return false;
                 }
                 next = Math.max(next, batch.nextOffset());
@@ -346,6 +366,15 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
                 recordBytes = 1 + batch.sizeInBytes() / Math.max(1, batch.nextOffset() - batch.baseOffset());
             }
             return sizesAreKnown || fetchedBytes < SCAN_FETCHED_BYTES_MAX;
+        }
+
+        private boolean isWhollyWanted(RecordBatch batch) {
+            return wanted != null
+                    && batch.baseOffset() >= next
+                    && !batch.isControl()
+                    && batch.recordCount() == batch.nextOffset() - batch.baseOffset()
+                    && indexFrom(wanted, batch.nextOffset()) - indexFrom(wanted, batch.baseOffset())
+                            == batch.recordCount();
         }
 
         private boolean add(RecordCursor cursor, BatchStamp stamp) {

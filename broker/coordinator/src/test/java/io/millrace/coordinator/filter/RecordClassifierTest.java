@@ -39,7 +39,8 @@ class RecordClassifierTest {
         "4.5,0,1",
         "0.0/0.0,0,1",
         "json.none,0,1",
-        "json.text,0,1",
+        "json.text,5,0",
+        "dyn(json.text + json.text),0,1",
         "json.absent,0,1"
     })
     void onlyWholeNumbersUpToNineAreLevelsAndNoRecordIsDropped(String priority, int level, int failures) {

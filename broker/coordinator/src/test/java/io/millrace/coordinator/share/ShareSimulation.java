@@ -1,5 +1,6 @@
 package io.millrace.coordinator.share;
 
+import com.google.common.collect.Iterables;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareCommand.Action;
 import io.millrace.coordinator.format.ShareReply;
@@ -46,6 +47,11 @@ final class ShareSimulation {
     private static final int RANGE = 2_000;
     private static final int BLOCKED_KEY = 9;
     private static final int TRACKED_MAX = 400;
+    /** The jobs of failing tenants have the keys from this one on. */
+    private static final int FAILING_KEY_MIN = 100;
+
+    private static final int FAILING_TENANTS = 3;
+    private static final int LONG_BACKOFF_MILLIS = 60_000;
 
     enum Bug {
         NONE,
@@ -64,7 +70,9 @@ final class ShareSimulation {
         OMITS_LANES_FROM_CHECKPOINTS(Scenario.LANES),
         RESCAN_SKIPS_A_RECORD(Scenario.LANES),
         LANES_IGNORE_KEYS(Scenario.LANES),
-        OPENS_NO_LANES(Scenario.BLOCKED_KEY);
+        OPENS_NO_LANES(Scenario.BLOCKED_KEY),
+        KEEPS_RETRIES_TRACKED(Scenario.FAILING_TENANTS),
+        IGNORES_TENANTS(Scenario.FAILING_TENANTS);
 
         final Scenario scenario;
 
@@ -82,7 +90,12 @@ final class ShareSimulation {
         /** Bursts with levels and tenants. The settings change, and an expression's result differs between reads. */
         LANES,
         /** One key never finishes a message, and has more of them than the group can track. */
-        BLOCKED_KEY
+        BLOCKED_KEY,
+        /**
+         * More jobs than the group can track fail, and wait for a long backoff. Each must be tried meanwhile, and a
+         * healthy tenant must get its turn while they are retried.
+         */
+        FAILING_TENANTS
     }
 
     static final class Violation extends RuntimeException {
@@ -106,6 +119,7 @@ final class ShareSimulation {
         long closedAtMillis = Long.MAX_VALUE;
 
         int latestCount;
+        int scannedAtPoll = Integer.MAX_VALUE;
         long heldUntilMillis;
 
         History(MessageLocation location, long key, boolean poison) {
@@ -120,6 +134,7 @@ final class ShareSimulation {
     int acknowledged;
     int deadLetters;
     int resets;
+    private int polls;
     final Set<StoredLaneChunk.Kind> laneKinds = new HashSet<>();
 
     private final Bug bug;
@@ -138,12 +153,20 @@ final class ShareSimulation {
                 switch (scenario) {
                     case PLAIN -> 30;
                     case LANES -> network.pick(List.of(30, 80, TRACKED_MAX));
-                    case BLOCKED_KEY -> TRACKED_MAX;
+                    case BLOCKED_KEY, FAILING_TENANTS -> TRACKED_MAX;
                 };
         this.coordinator = new SimulatedCoordinator<>(
                 network,
                 new ShareCoordinator(
-                        new ShareLimits(1, 10, 10, trackedMax, trackedMax, 4, 8, 16),
+                        new ShareLimits(
+                                1,
+                                10,
+                                10,
+                                trackedMax,
+                                trackedMax,
+                                4,
+                                scenario == Scenario.FAILING_TENANTS ? 40 : 8,
+                                16),
                         1,
                         () -> 1_000_000 + network.nowMillis() + network.random.nextInt(400),
                         (outcome, count) -> {}),
@@ -163,7 +186,8 @@ final class ShareSimulation {
                     record.value().getLanes().getChunksList().forEach(chunk -> laneKinds.add(chunk.getKind()));
                 });
         if (scenario != Scenario.PLAIN && bug != Bug.OPENS_NO_LANES) {
-            coordinator.metadata = ShareCommands.WITH_LANES;
+            coordinator.metadata =
+                    bug == Bug.KEEPS_RETRIES_TRACKED ? ShareCommands.WITHOUT_RETRY_LANES : ShareCommands.WITH_LANES;
         }
     }
 
@@ -184,7 +208,10 @@ final class ShareSimulation {
                 .putOverrides("lease.ms", String.valueOf(LEASE_MILLIS))
                 .putOverrides("max.retries", String.valueOf(RETRIES))
                 .putOverrides("retry.backoff.ms", "20");
-        if (scenario != Scenario.PLAIN) {
+        if (scenario == Scenario.FAILING_TENANTS) {
+            group.putOverrides("fairness.key", "tenant");
+            IntStream.range(0, TRACKED_MAX + 50).forEach(i -> produce(FAILING_KEY_MIN + i));
+        } else if (scenario != Scenario.PLAIN) {
             group.putAllOverrides(randomFairness());
             network.faultEvery(
                     2_000,
@@ -222,6 +249,9 @@ final class ShareSimulation {
         network.runFor(8_000);
         network.heal();
         network.runFor(20_000);
+        if (scenario == Scenario.FAILING_TENANTS) {
+            checkProgressBesideFailingTenants();
+        }
         for (int round = 0; round < 20 && scenario != Scenario.PLAIN && backlog() != blockedCount(); round++) {
             network.runFor(5_000);
         }
@@ -235,6 +265,28 @@ final class ShareSimulation {
                         "was lost, or made no progress")));
         if (backlog() != blockedCount()) {
             throw new Violation("the group is stuck with a backlog of " + backlog());
+        }
+    }
+
+    private void checkProgressBesideFailingTenants() {
+        network.runFor(LONG_BACKOFF_MILLIS - 30_000);
+        ranges.values()
+                .forEach(log -> log.forEach(message ->
+                        check(message.latestCount > 0 || message.failed, message, "was hidden by waiting retries")));
+        for (int probe = 0; probe < 40; probe++) {
+            network.runFor(500);
+            produce(10 + probe);
+            History healthy = Iterables.getLast(logOf(new PartitionKey(TOPIC, probe % 2), 0));
+            while (healthy.latestCount == 0) {
+                network.runFor(10);
+                // Each other tenant can have two turns, and each of the three consumers can have a response in flight.
+                check(
+                        healthy.latestCount > 0
+                                || (polls - healthy.scannedAtPoll <= 2 * (FAILING_TENANTS + 3)
+                                        && network.nowMillis() < 10L * LONG_BACKOFF_MILLIS),
+                        healthy,
+                        "has not had its turn");
+            }
         }
     }
 
@@ -282,7 +334,7 @@ final class ShareSimulation {
         log.add(new History(
                 new MessageLocation(new PartitionKey(TOPIC, key % 2), starts[key % 2] + log.size()),
                 key,
-                network.chance(0.15)));
+                network.chance(0.15) || key >= FAILING_KEY_MIN));
     }
 
     private void reset() {
@@ -317,6 +369,7 @@ final class ShareSimulation {
                                                 .build(),
                                         done -> {}));
                     } else if (reply.isPresent()) {
+                        polls += reply.get().getAcquired().getRunsCount() > 0 ? 1 : 0;
                         Lease.listOf(reply.get().getAcquired()).forEach(lease -> onDelivery(member, lease, sentMillis));
                     }
                     network.within(30, () -> acquire(member));
@@ -356,6 +409,8 @@ final class ShareSimulation {
                 .setDeliveryCount(count);
         if (message.key == BLOCKED_KEY) {
             settlement.setDelayMillis(3_600_000);
+        } else if (message.key >= FAILING_KEY_MIN && count == 1) {
+            settlement.setAction(Action.RELEASE).setDelayMillis(LONG_BACKOFF_MILLIS);
         }
         var command = ShareCommands.settle(GROUP, member, settlement)
                 .setKafka(!succeeds && member.equals("a"))
@@ -413,12 +468,18 @@ final class ShareSimulation {
         boolean hidesKey = bug == Bug.IGNORES_KEYS
                 || (bug == Bug.LANES_IGNORE_KEYS && !scan.offsets().isEmpty());
         // Some keys have the same fingerprint.
-        long keyHash = hidesKey ? 0 : ((message.key % 6) << Integer.SIZE) | message.key;
+        long keyHash = hidesKey
+                ? 0
+                : ((message.key > BLOCKED_KEY ? message.key : message.key % 6) << Integer.SIZE) | message.key;
         var scanned = ShareCommands.scannedMessage(message.location, keyHash, 0, 10).toBuilder();
         if (!scan.classification().priority().isEmpty()) {
             scanned.setLevel(network.pick(List.of(0, 0, 0, 5, 9)));
         }
-        if (!scan.classification().fairnessKey().isEmpty()) {
+        message.scannedAtPoll = Math.min(message.scannedAtPoll, polls);
+        if (scenario == Scenario.FAILING_TENANTS) {
+            boolean fails = message.key >= FAILING_KEY_MIN && bug != Bug.IGNORES_TENANTS;
+            scanned.setFairnessKey(fails ? "failing" + message.key % FAILING_TENANTS : "healthy");
+        } else if (!scan.classification().fairnessKey().isEmpty()) {
             scanned.setFairnessKey(network.pick(List.of("noisy", "noisy", "quiet", "")));
         }
         return scanned.build();

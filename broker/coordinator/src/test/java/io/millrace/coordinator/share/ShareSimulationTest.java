@@ -58,10 +58,11 @@ class ShareSimulationTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"LANES,false", "LANES,true", "BLOCKED_KEY,false"})
+    @CsvSource({"LANES,false", "LANES,true", "BLOCKED_KEY,false", "FAILING_TENANTS,false"})
     void lanesFinishEveryMessageOnceAndLetEveryKeyProgress(Scenario scenario, boolean withResets) {
         Set<Kind> kinds = new HashSet<>();
-        for (int seed = FROM; seed < FROM + SEEDS; seed++) {
+        int seeds = scenario == Scenario.FAILING_TENANTS ? SEEDS / 4 + 1 : SEEDS; // Its runs are far longer.
+        for (int seed = FROM; seed < FROM + seeds; seed++) {
             ShareSimulation simulation = new ShareSimulation(seed, scenario, ShareSimulation.Bug.NONE);
             assertThatCode(() -> simulation.run(withResets)).as("seed %d", seed).doesNotThrowAnyException();
             kinds.addAll(simulation.laneKinds);

@@ -76,12 +76,13 @@ public final class PartitionGateway {
         this.pendingOthers = new Capacity("pending_requests", pendingRequestsMax::getAsInt);
     }
 
-    private PartitionGateway(PartitionGateway shared, Owner owner, String clientListener) {
+    private PartitionGateway(
+            PartitionGateway shared, @Nullable Owner owner, String clientListener, RequestListener listener) {
         this.clientListener = clientListener;
         this.routers = shared.routers;
         this.clockMillis = shared.clockMillis;
         this.pendingBytesMax = shared.pendingBytesMax;
-        this.listener = shared.listener;
+        this.listener = listener;
         this.tracer = shared.tracer;
         this.executor = shared.executor;
         this.pendingBytes = shared.pendingBytes;
@@ -102,7 +103,16 @@ public final class PartitionGateway {
 
     /** Like {@link #as(Owner)}, and NO_LEADER errors have the leader's address on the named client listener. */
     public PartitionGateway as(Owner principal, String listenerName) {
-        return new PartitionGateway(this, principal, listenerName);
+        return new PartitionGateway(this, principal, listenerName, listener);
+    }
+
+    /** Returns a view for the broker's own reads, which the metrics of clients must not count. */
+    public PartitionGateway withoutMetrics() {
+        return new PartitionGateway(this, payer, clientListener, RequestListener.NONE);
+    }
+
+    public RequestListener listener() {
+        return listener;
     }
 
     public List<Capacity> capacities() {

@@ -17,4 +17,7 @@ public interface RequestListener {
      * @param nanos the time since the request was admitted
      */
     void onResponse(PartitionTarget target, PartitionRequest request, PartitionReply reply, long nanos);
+
+    /** Called on any thread for the messages that a share group delivers to a consumer. */
+    default void onDelivered(String topic, int records, long bytes) {}
 }

@@ -55,13 +55,17 @@ public enum Problem {
                     + " docs/guides/recovery.md)."),
     REPLICA_LOST_DATA(
             Severity.WARNING,
-            "Start all other brokers that hold the partition. It waits for them if it has no leader, because they may have"
-                    + " the only copy of some records. The replica then catches up by itself. Check this broker's disk. Only if"
-                    + " the others are permanently lost or are not a majority, use millrace recover (see docs/guides/recovery.md)."),
+            "Start all other brokers that hold the partition. It waits for them if it has no leader,"
+                    + " because they may have"
+                    + " the only copy of some records. The replica then catches up by itself. Check this"
+                    + " broker's disk. Only if"
+                    + " the others are permanently lost or are not a majority, use millrace recover (see"
+                    + " docs/guides/recovery.md)."),
     ORPHANED_REPLICA(
             Severity.WARNING,
             "If its topic was deleted while this broker was away, delete the directory. Otherwise the cluster has lost"
-                    + " metadata, and this may be the only copy of its records. Export them with millrace log dump DIRECTORY."),
+                    + " metadata, and this may be the only copy of its records. Export them with millrace log"
+                    + " dump DIRECTORY."),
     RECOVERING_REPLICA(
             Severity.WARNING,
             "No action is needed if the broker has just started and is reading its logs. If this persists,"
@@ -76,10 +80,16 @@ public enum Problem {
             Severity.WARNING,
             "Correct the error; the write is retried automatically. List its records with"
                     + " millrace cluster stalled-writes, and skip those that can never be written."),
+    QUEUE_MEMORY_FULL(
+            Severity.WARNING,
+            "Nothing is lost, but messages may wait behind others that cannot be delivered. See millrace queue"
+                    + " describe GROUP. Fix the failing jobs, add consumers, or raise"
+                    + " millrace.queues.max-tracked-messages."),
     UNREADABLE_RECORD(
             Severity.WARNING,
             "Find the affected group, route, transactional id or scheduled message in the broker's log, and see"
-                    + " docs/guides/troubleshooting.md. The problem is reported for a day, or until the broker restarts."),
+                    + " docs/guides/troubleshooting.md. The problem is reported for a day, or until the"
+                    + " broker restarts."),
     COMPACTION_FAILED(Severity.WARNING, "Correct the error. The log grows until a retry succeeds."),
     REMOTE_STORAGE_FAILING(
             Severity.WARNING,
@@ -125,7 +135,8 @@ public enum Problem {
     LINK_DOWN(
             Severity.WARNING,
             "Check the network and the firewalls between the two brokers, in both directions, for"
-                    + " millrace.cluster.replication-port and millrace.cluster.port. Until then, their traffic is slower"
+                    + " millrace.cluster.replication-port and millrace.cluster.port. Until then, their"
+                    + " traffic is slower"
                     + " and depends on another broker."),
     DISK_LOW(
             Severity.WARNING,
@@ -150,7 +161,8 @@ public enum Problem {
             Severity.WARNING,
             "Clients send or request more than this broker can handle, so it delays or refuses their requests."
                     + " Reduce the load, set quotas, add brokers, or raise the limit that is named"
-                    + " (see docs/guides/troubleshooting.md). The problem clears within 30 seconds after the overload."),
+                    + " (see docs/guides/troubleshooting.md). The problem clears within 30 seconds after the"
+                    + " overload."),
     DISK_SLOW(
             Severity.WARNING,
             "Check that broker's disk, its kernel log and other programs that use the disk. Writes that need this"

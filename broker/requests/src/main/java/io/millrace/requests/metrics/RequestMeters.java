@@ -135,6 +135,14 @@ public final class RequestMeters implements RequestListener {
         }
     }
 
+    @Override
+    public void onDelivered(String topic, int records, long bytes) {
+        TopicMeters.Counters counters = topics.of(topic);
+        counters.fetchRequests.increment();
+        counters.fetchRecords.add(records);
+        counters.fetchBytes.add(bytes);
+    }
+
     /** Counts an error that was returned to a client, either for a request or for a part of it. */
     public void recordError(String reason) {
         errors.computeIfAbsent(reason, this::registerErrorCounter).increment();

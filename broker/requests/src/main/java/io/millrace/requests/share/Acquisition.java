@@ -22,12 +22,10 @@ import io.millrace.protocol.security.Resource;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.request.RequestContext;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalLong;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -149,9 +147,9 @@ final class Acquisition {
         return awaitMemory(bytesMax, acquired.getLeaseMillis() / 4)
                 .thenComposeAsync(
                         reserved -> {
-                            leases.sort(Comparator.comparingLong(
-                                    lease -> lease.location().offset()));
-                            return new MessageReader(backend.reader(caller), acquired.getReadCommitted())
+                            leases.sort(Acquisition::compare);
+                            boolean isKafka = member.sessionId() != 0;
+                            return new MessageReader(backend.reader(caller), acquired.getReadCommitted(), isKafka)
                                     .read(leases.stream().map(Lease::location).toList(), bytesMax, timeoutMillis);
                         },
                         executor)
@@ -177,13 +175,12 @@ final class Acquisition {
         // A right may have been revoked while the request waited.
         backend.access().require(caller, Operation.READ, Resource.group(member.group()));
         backend.access().requireTopics(caller, Operation.READ, member.topics().stream());
-        long bytes = 0;
+        long bytes = sizeOf(records);
         long objects = 0;
         for (MessageReader.Outcome outcome : records) {
-            if (outcome instanceof MessageReader.Found found) {
-                bytes += InternalProducer.sizeOf(found.record()) - RecordBatch.HEADER_SIZE;
-                objects += 1 + found.record().headers().size();
-            }
+            objects += outcome instanceof MessageReader.Found found
+                    ? 1 + found.record().headers().size()
+                    : 0;
         }
         memory.resize(bytes + objects * RecordLimits.OBJECT_BYTES);
         long prepaid = prepaidBytes;
@@ -198,26 +195,51 @@ final class Acquisition {
      * has confirmed that the record is gone. Any other message is delivered later.
      */
     private List<Delivery> deliveries(List<Lease> leases, int leaseMillis, List<MessageReader.Outcome> records) {
-        Map<PartitionKey, Delivery> deliveries = new TreeMap<>();
+        List<Delivery> deliveries = new ArrayList<>();
+        Delivery current = null;
         List<Lease> unread = new ArrayList<>();
         List<Lease> lost = new ArrayList<>();
         for (int i = 0; i < leases.size(); i++) {
             Lease lease = leases.get(i);
-            if (!(records.get(i) instanceof MessageReader.Found found)) {
+            if (records.get(i) instanceof MessageReader.Missing) {
                 (records.get(i) == MessageReader.Missing.DELETED ? lost : unread).add(lease);
                 continue;
             }
-            Delivery delivery = deliveries.computeIfAbsent(
-                    lease.location().partition(),
-                    key -> new Delivery(
-                            targetOf(key), new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), leaseMillis));
-            delivery.records().add(found.record());
-            delivery.deliveryCounts().add(lease.deliveryCount());
-            delivery.stamps().add(found.stamp());
+            PartitionKey partition = lease.location().partition();
+            if (current == null || !current.partition().key().equals(partition)) {
+                current = new Delivery(targetOf(partition), new ArrayList<>(), new ArrayList<>(), leaseMillis);
+                deliveries.add(current);
+            }
+            current.leases().add(lease);
+            current.contents().add(records.get(i));
         }
+        deliveries.forEach(it -> backend.metrics()
+                .onDelivered(it.partition().topic(), it.leases().size(), sizeOf(it.contents())));
         endLeases(backend, member, caller, lost, Action.LOST);
         endLeases(backend, member, caller, unread, Action.UNREADABLE);
-        return List.copyOf(deliveries.values());
+        return deliveries;
+    }
+
+    private static int compare(Lease first, Lease second) {
+        int byPartition =
+                first.location().partition().compareTo(second.location().partition());
+        return byPartition != 0
+                ? byPartition
+                : Long.compare(first.location().offset(), second.location().offset());
+    }
+
+    /** The messages of a stored batch are adjacent, so the batch is counted once. */
+    private static long sizeOf(List<MessageReader.Outcome> contents) {
+        long bytes = 0;
+        for (int i = 0; i < contents.size(); i++) {
+            if (contents.get(i) instanceof MessageReader.Found found) {
+                bytes += InternalProducer.sizeOf(found.record()) - RecordBatch.HEADER_SIZE;
+            } else if (contents.get(i) instanceof MessageReader.InBatch stored) {
+                bytes += stored.batch().sizeInBytes();
+                i += stored.batch().recordCount() - 1;
+            }
+        }
+        return bytes;
     }
 
     private SharedPartition targetOf(PartitionKey key) {

@@ -1,19 +1,41 @@
 package io.millrace.requests.share;
 
-import io.millrace.protocol.record.BatchStamp;
-import io.millrace.protocol.record.StoredRecord;
+import io.millrace.coordinator.share.MessageReader;
+import io.millrace.coordinator.share.state.Lease;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
 
 /**
  * Leased messages of one partition.
  *
- * @param records at least one record, in ascending order of offsets
- * @param deliveryCounts for each record, the number of this delivery, starting at 1
- * @param stamps for each record, the stamp of its batch
+ * @param leases at least one, in ascending order of offsets
+ * @param contents for each lease, its record. A Kafka consumer can get the stored batch instead.
  */
 public record Delivery(
-        SharedPartition partition,
-        List<StoredRecord> records,
-        List<Integer> deliveryCounts,
-        List<BatchStamp> stamps,
-        int leaseMillis) {}
+        SharedPartition partition, List<Lease> leases, List<MessageReader.Outcome> contents, int leaseMillis) {
+
+    /** Consecutive offsets, including the last one, with the same delivery count. */
+    public record Run(long firstOffset, long lastOffset, int deliveryCount) {}
+
+    /** Returns the leases as runs, in ascending order. */
+    public List<Run> runs() {
+        List<Run> runs = new ArrayList<>();
+        for (int start = 0, end = 1; end <= leases.size(); end++) {
+            long firstOffset = leases.get(start).location().offset();
+            int count = leases.get(start).deliveryCount();
+            if (end == leases.size()
+                    || leases.get(end).location().offset() != firstOffset + end - start
+                    || leases.get(end).deliveryCount() != count) {
+                runs.add(new Run(firstOffset, firstOffset + end - start - 1, count));
+                start = end;
+            }
+        }
+        return runs;
+    }
+
+    /** Returns record batches with exactly the leased messages. The buffers must not be changed. */
+    public List<ByteBuffer> batches() {
+        return LeasedRecordEncoder.encode(contents);
+    }
+}

@@ -263,7 +263,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
             }
             for (Delivery delivery : unsent) {
                 response.addMessages(ShareConversions.toProto(delivery));
-                credits -= delivery.records().size();
+                credits -= delivery.leases().size();
             }
             unsent = List.of();
             push(out, response.build());

@@ -143,6 +143,7 @@ public final class ShareAdminApi {
                 .setGroup(name)
                 .putAllSettings(new TreeMap<>(group.getSettingsMap()))
                 .setPaused(group.getPaused())
+                .setMemoryFull(group.getMemoryFull())
                 .setCoordinator(group.getCoordinator());
         // Both are sums over all topics. A key is also a part of a record, and an expression can select any part.
         if (group.getLevelsCount() > 0 && allowsAllTopics(group, Operation.DESCRIBE, caller)) {

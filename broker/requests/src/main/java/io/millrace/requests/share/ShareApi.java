@@ -15,7 +15,6 @@ import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.coordinator.share.state.Lease;
-import io.millrace.coordinator.share.state.MessageLocation;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.GroupError;
@@ -126,14 +125,9 @@ public final class ShareApi {
      * does not wait for the coordinator. If the request fails, the leases expire.
      */
     public void returnUnsent(ShareSubscriber member, List<Delivery> deliveries, RequestContext caller) {
-        List<Lease> leases = new ArrayList<>();
-        for (Delivery delivery : deliveries) {
-            for (int i = 0; i < delivery.records().size(); i++) {
-                var location = new MessageLocation(
-                        delivery.partition().key(), delivery.records().get(i).offset());
-                leases.add(new Lease(location, delivery.deliveryCounts().get(i)));
-            }
-        }
+        List<Lease> leases = deliveries.stream()
+                .flatMap(delivery -> delivery.leases().stream())
+                .toList();
         Acquisition.endLeases(backend, member, caller, leases, Action.RETURN);
     }
 
@@ -291,6 +285,7 @@ public final class ShareApi {
                 .addAllOffsets(settlement.getOffsetsList())
                 .setAction(action)
                 .setDeliveryCount(settlement.getDeliveryCount())
+                .setFailedAlone(settlement.getFailedAlone())
                 .setReason(truncated(settlement.getReason()));
         if (settlement.hasDelayMillis()) {
             converted.setDelayMillis(Integer.toUnsignedLong(settlement.getDelayMillis()));

@@ -7,6 +7,7 @@ import io.millrace.coordinator.share.state.ShareSettings;
 import io.millrace.coordinator.transfer.PartitionReader;
 import io.millrace.node.capacity.PerOwner;
 import io.millrace.node.error.RequestError;
+import io.millrace.node.routing.RequestListener;
 import io.millrace.node.security.quota.RateQuota;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
@@ -36,7 +37,8 @@ public record ShareBackend(
         RateQuota fetchQuota,
         RequestTimeouts timeouts,
         LongSupplier nowMillis,
-        Executor executor) {
+        Executor executor,
+        RequestListener metrics) {
     public ShareCoordinatorClient coordinators(RequestContext caller) {
         return coordinators.as(access.owner(caller));
     }
@@ -51,10 +53,9 @@ public record ShareBackend(
         return reader.as(access.owner(caller));
     }
 
-    /** Returns the end of a call on the gateway's clock, in milliseconds. */
     ShareBackend with(PerOwner<ShareCoordinatorClient> client) {
         return new ShareBackend(
-                access, topics, client, reader, schemas, leaders, fetchQuota, timeouts, nowMillis, executor);
+                access, topics, client, reader, schemas, leaders, fetchQuota, timeouts, nowMillis, executor, metrics);
     }
 
     /** Throws {@code INVALID_REQUEST} for a setting that a coordinator of an older release would ignore. */

@@ -192,12 +192,18 @@ public final class ShareBackupApi {
         for (ShareGroupBackup.LaneChunk saved : request.getLanesList()) {
             StoredLaneChunk chunk = StoredLaneChunk.parseFrom(saved.getContent());
             checkClass(chunk.getLevel(), chunk.getFairnessKey());
+            boolean hasRetryLanes = level >= FeatureRange.RETRY_LANES;
+            check(
+                    hasRetryLanes || (!chunk.hasDelivery() && chunk.getRetryAtMillis() == 0),
+                    "lanes",
+                    FeatureRange.needsLevel("a backlog of retries", FeatureRange.RETRY_LANES, level));
             long end = saved.hasEndOffset() ? saved.getEndOffset() : Long.MAX_VALUE;
             OffsetRuns offsets = OffsetRuns.decode(chunk.getOffsets()).between(0, end);
             if (offsets.count() > 0) {
                 state.addLanes(chunk.toBuilder()
                         .setTopicId(idOf(saved.getTopic(), saved.getPartition()))
                         .setPartition(saved.getPartition())
+                        .setDistinctKeys(hasRetryLanes && chunk.getDistinctKeys())
                         .setOffsets(offsets.encode()));
             }
         }

@@ -3,6 +3,7 @@ package io.millrace.requests.share;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.share.DeadLetterHeaders;
+import io.millrace.coordinator.share.MessageReader;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.DeadLetter;
@@ -26,9 +27,9 @@ final class ShareConversions {
                 .setTopic(delivery.partition().topic())
                 .setTopicId(delivery.partition().topicId())
                 .setPartition(delivery.partition().partition())
-                .addAllDeliveryCounts(delivery.deliveryCounts())
                 .setLeaseMillis(delivery.leaseMillis());
-        delivery.records().forEach(record -> messages.addRecords(toRecord(record)));
+        delivery.leases().forEach(lease -> messages.addDeliveryCounts(lease.deliveryCount()));
+        delivery.contents().forEach(content -> messages.addRecords(toRecord(((MessageReader.Found) content).record())));
         return messages.build();
     }
 

@@ -19,6 +19,7 @@ import java.util.Map;
  * @param largestKeys the ten fairness keys with the largest backlogs, largest first; empty without the setting
  *     {@code fairness.key}, or if the caller may not read all topics of the group
  * @param unscanned the offsets of the backlog that the group has not scanned yet, and that no level or key counts
+ * @param memoryFull whether the group has reached its limit on memory, so that messages may wait behind others
  */
 public record ShareGroupDescription(
         String name,
@@ -29,7 +30,8 @@ public record ShareGroupDescription(
         List<Progress> partitions,
         List<LevelBacklog> levels,
         List<KeyBacklog> largestKeys,
-        long unscanned) {
+        long unscanned,
+        boolean memoryFull) {
     /**
      * Creates a description without levels and keys.
      *
@@ -47,7 +49,7 @@ public record ShareGroupDescription(
             int coordinator,
             List<Member> members,
             List<Progress> partitions) {
-        this(name, settings, paused, coordinator, members, partitions, List.of(), List.of(), 0);
+        this(name, settings, paused, coordinator, members, partitions, List.of(), List.of(), 0, false);
     }
 
     /**

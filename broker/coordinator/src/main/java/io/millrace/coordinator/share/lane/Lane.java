@@ -2,6 +2,7 @@ package io.millrace.coordinator.share.lane;
 
 import io.millrace.coordinator.format.StoredLaneChunk;
 import io.millrace.coordinator.format.StoredLaneChunk.Kind;
+import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.protocol.PartitionKey;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -13,12 +14,20 @@ import java.util.TreeMap;
  * its chunks, and removes it together with the last one.
  */
 public final class Lane {
-    /** What the messages of a lane have in common. The fields that its kind does not use are 0 or empty. */
-    public record Id(Kind kind, int level, String fairnessKey, long keyHash) implements Comparable<Id> {
+    /**
+     * What the messages of a lane have in common. The fields that its kind does not use are 0 or empty.
+     *
+     * @param retryAtMillis when the backoff of its retries ends, {@link #DUE} if it has ended, and 0 for new messages
+     */
+    public record Id(Kind kind, int level, String fairnessKey, long keyHash, long retryAtMillis)
+            implements Comparable<Id> {
+        public static final long DUE = 1;
+
         private static final Comparator<Id> ORDER = Comparator.comparing(Id::kind)
                 .thenComparingInt(Id::level)
                 .thenComparing(Id::fairnessKey)
-                .thenComparingLong(Id::keyHash);
+                .thenComparingLong(Id::keyHash)
+                .thenComparingLong(Id::retryAtMillis);
 
         public Id {
             level = kind == Kind.KEY ? 0 : level;
@@ -37,7 +46,7 @@ public final class Lane {
         private static final int BYTES_MAX = 2_048;
         private static final int FINGERPRINTS_MAX = 1_024;
 
-        /** A fingerprint lasts as long as its chunk, so even a single run must end. */
+        /** A fingerprint can last as long as its chunk, so even a single run must end. */
         private static final int MESSAGES_MAX = 65_536;
 
         public final Lane lane;
@@ -52,6 +61,7 @@ public final class Lane {
         int[] fingerprints = new int[0];
         int fingerprintCount;
         boolean trimmed;
+        boolean distinctKeys;
 
         Chunk(Lane lane, StoredLaneChunk stored) {
             this.lane = lane;
@@ -59,15 +69,17 @@ public final class Lane {
                     stored.toBuilder().clearOffsets().clearKeyFingerprints().build();
             this.offsets = OffsetRuns.decode(stored.getOffsets());
             this.timestampMillis = stored.getTimestampMillis();
+            this.distinctKeys = stored.getDistinctKeys() && stored.getKeyFingerprintsCount() == offsets.count();
         }
 
         public long id() {
             return header.getId();
         }
 
-        boolean accepts(long offset) {
+        boolean accepts(StoredShareMessage message) {
             return !trimmed
-                    && offset >= offsets.end()
+                    && header.getDelivery().equals(message.getDelivery())
+                    && message.getOffset() >= offsets.end()
                     && offsets.sizeBytes() < BYTES_MAX
                     && offsets.count() < MESSAGES_MAX
                     && fingerprintCount < FINGERPRINTS_MAX;
@@ -80,12 +92,19 @@ public final class Lane {
             fingerprints[fingerprintCount++] = fingerprint;
         }
 
+        boolean hasDistinctKeys() {
+            return distinctKeys && fingerprintCount == offsets.count();
+        }
+
         int sizeBytes() {
             return offsets.sizeBytes() + Integer.BYTES * fingerprintCount;
         }
 
         public StoredLaneChunk toStored() {
-            var stored = header.toBuilder().setOffsets(offsets.encode()).setTimestampMillis(timestampMillis);
+            var stored = header.toBuilder()
+                    .setOffsets(offsets.encode())
+                    .setTimestampMillis(timestampMillis)
+                    .setDistinctKeys(hasDistinctKeys());
             Arrays.stream(fingerprints, 0, fingerprintCount).forEach(stored::addKeyFingerprints);
             return stored.build();
         }
@@ -105,9 +124,21 @@ public final class Lane {
 
     public long pausedUntilMillis;
 
+    private long dueMillis;
+
     Lane(PartitionKey partition, Id id) {
         this.partition = partition;
         this.id = id;
+        this.dueMillis = id.retryAtMillis();
+    }
+
+    /** Returns whether the lane holds retries whose backoff has not ended. */
+    public boolean isDelayed(long nowMillis) {
+        if (dueMillis > nowMillis) {
+            // The stored time is too late if the clock has been set back since.
+            dueMillis = Math.min(dueMillis, nowMillis + head().header.getDelayMillis());
+        }
+        return dueMillis > nowMillis;
     }
 
     public Chunk head() {

@@ -7,6 +7,7 @@ import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.share.lane.Lane.Chunk;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.EnumMap;
 import java.util.HashMap;
@@ -61,13 +62,22 @@ public final class LaneTable {
     public final class Appender {
         private final List<Chunk> created = new ArrayList<>();
         private final Map<Chunk, StoredLanes.Append.Builder> appends = new LinkedHashMap<>();
+        private final long nowMillis;
+
+        private final boolean hasRetryLanes;
+
+        /** @param hasRetryLanes whether the feature level allows the fields for retries */
+        public Appender(long nowMillis, boolean hasRetryLanes) {
+            this.hasRetryLanes = hasRetryLanes;
+            this.nowMillis = nowMillis;
+        }
 
         public void add(PartitionKey partition, Lane.Id id, StoredShareMessage message, boolean keyOrdered) {
             Lane lane = find(partition, id);
             Chunk tail = lane == null ? null : lane.chunks.lastEntry().getValue();
-            if (tail == null || !tail.accepts(message.getOffset())) {
+            if (tail == null || !tail.accepts(message)) {
                 boolean isKey = id.kind() == Kind.KEY;
-                tail = put(StoredLaneChunk.newBuilder()
+                var header = StoredLaneChunk.newBuilder()
                         .setId(lastId() + 1)
                         .setTopicId(partition.topicId())
                         .setPartition(partition.partition())
@@ -76,7 +86,10 @@ public final class LaneTable {
                         .setFairnessKey(isKey ? message.getFairnessKey() : id.fairnessKey())
                         .setKeyHash(id.keyHash())
                         .setTimestampMillis(message.getTimestampMillis())
-                        .build());
+                        .setDistinctKeys(hasRetryLanes)
+                        .setRetryAtMillis(id.retryAtMillis())
+                        .setDelayMillis(Math.max(0, id.retryAtMillis() - nowMillis));
+                tail = put((message.hasDelivery() ? header.setDelivery(message.getDelivery()) : header).build());
                 created.add(tail);
             }
             var append = appends.computeIfAbsent(
@@ -120,7 +133,11 @@ public final class LaneTable {
                 remove(chunk);
             } else if (chunk != null) {
                 sizeBytes -= chunk.sizeBytes();
+                chunk.distinctKeys = chunk.hasDistinctKeys();
                 chunk.offsets = chunk.offsets.between(trim.getFirstOffset(), Long.MAX_VALUE);
+                if (chunk.distinctKeys) {
+                    removeFingerprints(chunk, chunk.fingerprintCount - (int) chunk.offsets.count());
+                }
                 chunk.timestampMillis = trim.getTimestampMillis();
                 chunk.trimmed = true;
                 sizeBytes += chunk.sizeBytes();
@@ -131,11 +148,16 @@ public final class LaneTable {
     private Chunk put(StoredLaneChunk stored) {
         Optional.ofNullable(chunks.get(stored.getId())).ifPresent(this::remove);
         PartitionKey partition = new PartitionKey(stored.getTopicId(), stored.getPartition());
-        Lane.Id id = new Lane.Id(stored.getKind(), stored.getLevel(), stored.getFairnessKey(), stored.getKeyHash());
+        Lane.Id id = new Lane.Id(
+                stored.getKind(),
+                stored.getLevel(),
+                stored.getFairnessKey(),
+                stored.getKeyHash(),
+                stored.getRetryAtMillis());
         Lane lane = lanesOf(partition).lanes.computeIfAbsent(id, absent -> new Lane(partition, id));
         if (lane.chunks.isEmpty()) {
             laneCount++;
-            lanesByLevel.merge(id.level(), 1, Integer::sum);
+            lanesByLevel.merge(id.level(), id.kind() == Kind.LEVEL ? 0 : 1, Integer::sum);
         }
         Chunk chunk = new Chunk(lane, stored);
         lane.chunks.put(chunk.id(), chunk);
@@ -168,11 +190,10 @@ public final class LaneTable {
         return true;
     }
 
-    private void remove(Chunk chunk) {
-        Lane lane = chunk.lane;
-        PartitionLanes all = lanesOf(lane.partition);
-        Int2ObjectHashMap<Chunk> holders = all.holders(lane.id.kind());
-        for (int i = 0; i < chunk.fingerprintCount; i++) {
+    /** Removes the oldest fingerprints of a chunk. */
+    private void removeFingerprints(Chunk chunk, int count) {
+        Int2ObjectHashMap<Chunk> holders = lanesOf(chunk.lane.partition).holders(chunk.lane.id.kind());
+        for (int i = 0; i < count; i++) {
             if (chunk.equals(holders.get(salt * chunk.fingerprints[i]))) {
                 holders.remove(salt * chunk.fingerprints[i]);
                 fingerprintCount--;
@@ -181,13 +202,21 @@ public final class LaneTable {
         if (holders.capacity() > Math.max(COMPACTION_SLOTS_MIN, 8 * holders.size())) {
             holders.compact();
         }
+        chunk.fingerprints = Arrays.copyOfRange(chunk.fingerprints, count, chunk.fingerprintCount);
+        chunk.fingerprintCount -= count;
+    }
+
+    private void remove(Chunk chunk) {
+        Lane lane = chunk.lane;
+        PartitionLanes all = lanesOf(lane.partition);
         sizeBytes -= chunk.sizeBytes();
+        removeFingerprints(chunk, chunk.fingerprintCount);
         chunk.offsets = new OffsetRuns();
         chunks.remove(chunk.id());
         lane.chunks.remove(chunk.id());
         if (lane.chunks.isEmpty()) {
             laneCount--;
-            lanesByLevel.merge(lane.id.level(), -1, Integer::sum);
+            lanesByLevel.merge(lane.id.level(), lane.id.kind() == Kind.LEVEL ? 0 : -1, Integer::sum);
             all.lanes.remove(lane.id);
         }
         if (all.lanes.isEmpty()) {
@@ -221,7 +250,7 @@ public final class LaneTable {
         if (all == null || keyHash == 0) {
             return null;
         } else if (kind == Kind.KEY) {
-            return all.lanes.get(new Lane.Id(kind, 0, "", keyHash));
+            return all.lanes.get(new Lane.Id(kind, 0, "", keyHash, 0));
         }
         Chunk holder = all.holders(kind).get(salt * fingerprintOf(keyHash));
         return holder == null ? null : holder.lane;
@@ -235,6 +264,11 @@ public final class LaneTable {
     public Collection<Lane> of(PartitionKey partition) {
         PartitionLanes all = partitions.get(partition);
         return all == null ? List.of() : all.lanes.values();
+    }
+
+    /** Returns whether a partition has a lane that does not wait for a backoff. */
+    public boolean hasReadable(PartitionKey partition, long nowMillis) {
+        return of(partition).stream().anyMatch(lane -> !lane.isDelayed(nowMillis));
     }
 
     public Stream<Chunk> chunksOf(PartitionKey partition) {
@@ -256,7 +290,7 @@ public final class LaneTable {
         return chunks.isEmpty() ? 0 : chunks.lastKey();
     }
 
-    /** The lanes of record keys count for level 0. */
+    /** Returns how many lanes share the read-ahead of a level. Those of record keys count for level 0. */
     public int laneCount(int level) {
         return lanesByLevel.getOrDefault(level, 0);
     }

@@ -35,7 +35,7 @@ public record BacklogReport(List<PriorityBacklog> levels, List<FairnessKeyBacklo
         // A restore adds messages before their cursors, and authorization checks only the topics that have cursors.
         Set<Long> topicIds = new HashSet<>();
         state.cursors.keySet().forEach(partition -> topicIds.add(partition.topicId()));
-        for (TrackedMessage message : state.messages) {
+        for (MessageRange message : state.messages().toList()) {
             if (!topicIds.contains(message.stored.getTopicId())) {
                 continue;
             }

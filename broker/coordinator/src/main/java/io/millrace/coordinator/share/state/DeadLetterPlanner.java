@@ -74,16 +74,15 @@ final class DeadLetterPlanner {
 
     private void commitIntents(MessageIndex index) {
         // The first message of each unfinished write, by topic.
-        Map<Long, List<TrackedMessage>> unfinished = index.writingByNumber.values().stream()
+        Map<Long, List<MessageRange>> unfinished = index.writingByNumber.values().stream()
                 .map(NavigableSet::first)
                 .collect(Collectors.groupingBy(message -> message.stored.getTopicId()));
-        List<NavigableSet<TrackedMessage>> sources = new ArrayList<>(index.failedBySource.values());
+        List<NavigableSet<MessageRange>> sources = new ArrayList<>(index.failedBySource.values());
         // Oldest first, so that a busy partition does not starve the others.
         sources.sort(Comparator.comparing(NavigableSet::first));
-        for (NavigableSet<TrackedMessage> failed : sources) {
-            TrackedMessage next = failed.first();
-            List<TrackedMessage> earlier =
-                    unfinished.computeIfAbsent(next.stored.getTopicId(), id -> new ArrayList<>());
+        for (NavigableSet<MessageRange> failed : sources) {
+            MessageRange next = failed.first();
+            List<MessageRange> earlier = unfinished.computeIfAbsent(next.stored.getTopicId(), id -> new ArrayList<>());
             if (earlier.size() < WRITES_PER_TOPIC_MAX && earlier.stream().allMatch(it -> mayOvertake(next, it))) {
                 long number = earlier.stream()
                         .mapToLong(it -> writeOf(it).nextIndependentNumber())
@@ -95,22 +94,22 @@ final class DeadLetterPlanner {
     }
 
     /** Returns whether an earlier write has failed for a reason that does not affect the next message. */
-    private boolean mayOvertake(TrackedMessage next, TrackedMessage writing) {
+    private boolean mayOvertake(MessageRange next, MessageRange writing) {
         ShareResult.FailureScope scope = failuresByNumber.get(writing.delivery.getWriteNumber());
         return scope == ShareResult.FailureScope.RECORD
                 || (scope == ShareResult.FailureScope.SOURCE && !next.source().equals(writing.source()));
     }
 
-    private WriteId writeOf(TrackedMessage writing) {
+    private WriteId writeOf(MessageRange writing) {
         return new WriteId(state.header.getWriter(), writing.delivery.getWriteNumber());
     }
 
-    private static ShareEffect.FailedMessage describe(TrackedMessage message) {
+    private static ShareEffect.FailedMessage describe(MessageRange message) {
         return new ShareEffect.FailedMessage(
                 message.location(), Math.max(0, message.delivery.getCount() - 1), message.delivery.getReason());
     }
 
-    private long chargedBytes(TrackedMessage message) {
+    private long chargedBytes(MessageRange message) {
         return (long) message.stored.getSizeBytes()
                 + FIXED_HEADER_BYTES
                 + state.name.length()
@@ -121,10 +120,10 @@ final class DeadLetterPlanner {
      * Fixes the messages of a write. None may join it later: if an attempt has succeeded unnoticed, the partition
      * discards the next attempt as a duplicate, and the added message would be lost.
      */
-    private void commitIntent(NavigableSet<TrackedMessage> failed, long number) {
-        List<TrackedMessage> batch = new ArrayList<>();
+    private void commitIntent(NavigableSet<MessageRange> failed, long number) {
+        List<MessageRange> batch = new ArrayList<>();
         long bytes = 0;
-        for (TrackedMessage message : failed) {
+        for (MessageRange message : failed) {
             bytes += message.stored.getSizeBytes() + HEADER_BYTES;
             if (bytes > WriteId.BATCH_BYTES_MAX && !batch.isEmpty()) {
                 break;
@@ -139,12 +138,12 @@ final class DeadLetterPlanner {
 
     void onWritten(ShareResult.DeadLettersWritten result) {
         Long number = numbersByEffect.remove(result.effectId());
-        NavigableSet<TrackedMessage> writing =
+        NavigableSet<MessageRange> writing =
                 number == null ? null : state.index().writingByNumber.get(number);
         // During the attempt, the topic may have been deleted, or an operator may have skipped the messages.
         if (writing != null) {
-            List<TrackedMessage> lost = new ArrayList<>();
-            List<TrackedMessage> written = new ArrayList<>();
+            List<MessageRange> lost = new ArrayList<>();
+            List<MessageRange> written = new ArrayList<>();
             writing.forEach(message -> (result.lost().contains(message.location()) ? lost : written).add(message));
             state.finish(lost, ShareEffect.Outcome.LOST);
             state.finish(written, ShareEffect.Outcome.DEAD_LETTERED);
@@ -159,7 +158,7 @@ final class DeadLetterPlanner {
     }
 
     /** Returns a message of a write, unless it is finished. */
-    Optional<TrackedMessage> find(ShareEffect.WriteDeadLetters effect, int index) {
+    Optional<MessageRange> find(ShareEffect.WriteDeadLetters effect, int index) {
         MessageLocation location = effect.messages().get(index).location();
         return state
                 .index()

@@ -2,17 +2,20 @@ package io.millrace.coordinator.share.state;
 
 import io.millrace.coordinator.share.state.FlowIndex.Flow;
 import io.millrace.coordinator.share.state.FlowIndex.Level;
-import io.millrace.coordinator.share.state.FlowIndex.Stock;
+import io.millrace.coordinator.share.state.FlowIndex.ReadAhead;
 import io.millrace.protocol.PartitionKey;
-import java.util.List;
+import java.util.Comparator;
+import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The choice of messages for one request, in a group with priorities or fairness keys. Levels are served from the top.
- * Within a level, the flow with the lowest virtual time goes first (Goyal et al., "Start-time fair queueing", 1996).
+ * The choice of messages for one request: the highest level, then its least served flow, then that flow's oldest
+ * deliverable messages. A flow's virtual time counts what it has been served (Goyal et al., "Start-time fair queueing",
+ * 1996). A retry takes the same path. If it needs a small delivery, its flow also pays for the room that stays unused.
  *
  * <p>A Kafka consumer sends each broker a request for the partitions that it leads. If all of them were filled, a flow's
  * share would depend on where its partitions are. A request therefore yields to the flows that the others can reach.
@@ -67,12 +70,12 @@ final class FairScheduler {
             return virtualTimeMax != Long.MAX_VALUE;
         }
 
-        @Nullable Stock next() {
+        @Nullable ReadAhead next() {
             for (Flow flow : passed == null ? level.ready : level.ready.tailSet(passed, false)) {
                 if (flow.virtualTime > virtualTimeMax) {
                     break;
                 }
-                Stock oldest = oldest(flow, reachable);
+                ReadAhead oldest = oldest(flow, reachable);
                 if (oldest != null && !neglectsOlder(oldest)) {
                     return oldest;
                 } else if (!yields() && oldest(flow, servedElsewhere) != null) {
@@ -85,33 +88,88 @@ final class FairScheduler {
     }
 
     /** A flow could otherwise get its whole share from one broker, and never its older messages on a busier one. */
-    private boolean neglectsOlder(Stock next) {
-        long dueTime = next.flow.virtualTime - stockLagMax(next.flow);
-        for (Stock other : next.flow.stocks.values()) {
-            if (other.virtualTime < dueTime
-                    && !other.deliverable.isEmpty()
-                    && other.deliverable.first().compareTo(next.deliverable.first()) < 0
-                    && servedElsewhere.test(other.partition)) {
+    private boolean neglectsOlder(ReadAhead next) {
+        long dueTime = next.flow.virtualTime - partitionLagMax(next.flow);
+        for (ReadAhead other : next.flow
+                .oldestFirst
+                .headMap(next.deliverable.first().sequence())
+                .values()) {
+            if (other.virtualTime < dueTime && servedElsewhere.test(other.partition)) {
                 return true;
             }
         }
         return false;
     }
 
-    private long stockLagMax(Flow flow) {
-        return (long) LAG_REQUESTS_MAX * messagesMax * flow.stocks.size();
+    private long partitionLagMax(Flow flow) {
+        return (long) LAG_REQUESTS_MAX * messagesMax * flow.partitions.size();
     }
 
-    private static @Nullable Stock oldest(Flow flow, Predicate<PartitionKey> wanted) {
-        Stock oldest = null;
-        for (Stock stock : flow.stocks.values()) {
-            if (!stock.deliverable.isEmpty()
-                    && (oldest == null || stock.deliverable.first().compareTo(oldest.deliverable.first()) < 0)
-                    && wanted.test(stock.partition)) {
-                oldest = stock;
+    private static @Nullable ReadAhead oldest(Flow flow, Predicate<PartitionKey> wanted) {
+        for (ReadAhead source : flow.oldestFirst.values()) {
+            if (wanted.test(source.partition)) {
+                return source;
             }
         }
-        return oldest;
+        return null;
+    }
+
+    /**
+     * Returns the retry that must be delivered alone, if it is the turn of its level and its flow. Such deliveries
+     * alternate with normal ones, so that they hold up neither their own flow nor the credit of lower levels.
+     */
+    @Nullable MessageRange nextIsolated() {
+        Predicate<PartitionKey> anywhere = reachable.or(servedElsewhere);
+        if (index.hasJustIsolated
+                && index.levels.stream().anyMatch(level -> level.credit >= 1 && firstReady(level, anywhere) != null)) {
+            return null;
+        }
+        boolean isTop = true;
+        for (int number = Classification.LEVELS - 1;
+                number >= strictLevel.orElse(0) && index.isolatedCount() > 0;
+                number--) {
+            Level level = index.levels.get(number);
+            Flow first = firstReady(level, anywhere);
+            for (Flow flow : isTop || level.credit >= 1 ? level.readyToIsolate : Set.<Flow>of()) {
+                // A flow that has shared the latest request with others can be ahead of them by half of it.
+                if (first != null
+                        && (index.hasJustIsolated || flow.virtualTime > first.virtualTime + messagesMax / 2)) {
+                    break;
+                }
+                Optional<MessageRange> oldest = flow.isolated.entrySet().stream()
+                        .filter(it -> reachable.test(it.getKey()))
+                        .map(it -> it.getValue().first())
+                        .min(Comparator.naturalOrder());
+                if (oldest.isPresent()) {
+                    return oldest.get();
+                }
+            }
+            isTop &= first == null;
+        }
+        return null;
+    }
+
+    private static @Nullable Flow firstReady(Level level, Predicate<PartitionKey> wanted) {
+        return level.ready.stream()
+                .filter(flow -> oldest(flow, wanted) != null)
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** Puts the result of {@link #nextIsolated} into an empty batch, and charges a whole request for it. */
+    void fillWithIsolated(LeaseBatch batch) {
+        MessageRange retry = nextIsolated();
+        if (retry != null && batch.add(retry, 1) != null) {
+            ReadAhead source = FlowIndex.readAheadOf(retry);
+            Level level = index.levels.get(source.flow.level);
+            charge(source, messagesMax);
+            index.hasJustIsolated = true;
+            if (level.credit >= 1) {
+                level.credit -= messagesMax;
+            } else if (strictLevel.isEmpty()) {
+                creditLevelsBelow(source.flow.level, messagesMax);
+            }
+        }
     }
 
     /** Returns whether {@link #fill} would find a message. */
@@ -143,15 +201,17 @@ final class FairScheduler {
             }
             yields = walk.yields();
         }
+        index.hasJustIsolated &= batch.isEmpty();
         // The transitions count the leases again.
         batch.chosen.forEach(message -> index.countLease(message, -1));
-        batch.twins.forEach(message -> index.countLease(message, -1));
+        batch.duplicates.forEach(message -> index.countLease(message, -1));
     }
 
     /** Divides the credit between the waiting levels, in proportion to their number plus one. */
     private void creditLevelsBelow(int top, int served) {
         int[] waiting = IntStream.range(0, top)
-                .filter(number -> index.levels.get(number).deliverable > 0)
+                .filter(number -> index.levels.get(number).deliverable > 0
+                        || !index.levels.get(number).readyToIsolate.isEmpty())
                 .toArray();
         int weights = IntStream.of(waiting).sum() + waiting.length;
         for (int number : waiting) {
@@ -165,39 +225,41 @@ final class FairScheduler {
         Level level = walk.level;
         int served = 0;
         while (served < countMax && !batch.isFull()) {
-            Stock stock = walk.next();
-            if (stock == null) {
+            ReadAhead source = walk.next();
+            if (source == null) {
                 break;
             }
             int quantum = Math.max(1, countMax / Math.min(FLOWS_PER_REQUEST, level.ready.size()));
-            int taken = take(stock, Math.min(quantum, countMax - served), batch);
-            long start = Math.max(stock.flow.virtualTime, level.virtualTime - (long) LAG_REQUESTS_MAX * messagesMax);
-            level.virtualTime = Math.max(level.virtualTime, start);
-            index.setVirtualTime(stock.flow, start + taken);
-            // A partition is entitled to half of an equal part.
-            stock.virtualTime = Math.min(
-                    start + taken,
-                    Math.max(stock.virtualTime, start - stockLagMax(stock.flow))
-                            + 2L * taken * stock.flow.stocks.size());
-            served += taken;
+            int roomBefore = batch.room();
+            take(source, Math.min(quantum, countMax - served), batch);
+            charge(source, roomBefore - batch.room());
+            served += roomBefore - batch.room();
         }
         return served;
     }
 
-    private int take(Stock stock, int countMax, LeaseBatch batch) {
-        int limit = Math.min(countMax, batch.freeLeases(stock.partition));
-        List<TrackedMessage> next = batch.isProbe
-                ? List.of(stock.deliverable.last())
-                : stock.deliverable.stream().limit(limit).toList();
-        int taken = 0;
-        for (; taken < next.size() && stock.flow.isReady; taken++) {
-            TrackedMessage message = next.get(taken);
-            if (!batch.add(message)) {
-                break;
+    private void charge(ReadAhead source, int deliveries) {
+        Flow flow = source.flow;
+        Level level = index.levels.get(flow.level);
+        long start = Math.max(flow.virtualTime, level.virtualTime - (long) LAG_REQUESTS_MAX * messagesMax);
+        level.virtualTime = Math.max(level.virtualTime, start);
+        index.setVirtualTime(flow, start + deliveries);
+        // A partition is entitled to half of an equal part.
+        source.virtualTime = Math.min(
+                start + deliveries,
+                Math.max(source.virtualTime, start - partitionLagMax(flow)) + 2L * deliveries * flow.partitions.size());
+    }
+
+    private void take(ReadAhead source, int countMax, LeaseBatch batch) {
+        for (int taken = 0; source.flow.isReady && !source.deliverable.isEmpty(); ) {
+            MessageRange next = batch.isProbe ? source.deliverable.last() : source.deliverable.first();
+            MessageRange added = batch.add(next, Math.min(countMax - taken, index.freeLeases(source.flow)));
+            if (added == null) {
+                return;
             }
-            index.setDeliverable(message, false);
-            index.countLease(message, 1);
+            index.setDeliverable(added, false);
+            index.countLease(added, 1);
+            taken += added.size();
         }
-        return taken;
     }
 }

@@ -1,67 +1,88 @@
 package io.millrace.coordinator.share.state;
 
 import io.millrace.protocol.PartitionKey;
-import java.util.Comparator;
+import java.util.Arrays;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Objects;
-import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The tracked messages of a group by flow, which is a level and a fairness key. It is a part of {@link MessageIndex},
- * and holds the counters of {@link FairScheduler}. Not stored: after a failover, all flows start even.
+ * The tracked messages of a group by flow, which is a level and a fairness key. A group without these settings has one
+ * flow. The index is a part of {@link MessageIndex}, and holds the counters of {@link FairScheduler}. It is not stored,
+ * so all flows start even after a failover. All counts are in messages.
  */
 final class FlowIndex {
-    /** The heap of a stock with its flow and key, in tracked messages. */
-    private static final int STOCK_COST = 3;
+    /** The heap of a {@link ReadAhead} with its flow and key, in tracked messages. */
+    private static final int READ_AHEAD_COST = 3;
 
     /** A fairness key with tracked messages. */
     static final class Key {
+        final String name;
         final @Nullable Flow[] flows = new Flow[Classification.LEVELS];
         int tracked;
-        int leases;
-        int lastAttempts;
+        int leased;
+        int isolated;
+
+        Key(String name) {
+            this.name = name;
+        }
     }
 
     static final class Level {
         /** The flows that have a deliverable message and may lease it, least served first. */
         final NavigableSet<Flow> ready = new TreeSet<>();
-
+        /** The same for the retries that must be delivered alone. */
+        final NavigableSet<Flow> readyToIsolate = new TreeSet<>();
         /** The highest virtual time at which a flow was served. */
         long virtualTime;
-
-        /** The deliveries that the level has earned while higher levels were served. */
+        /**
+         * The deliveries that the level has earned while higher levels were served. An isolated retry can overdraw it.
+         */
         double credit;
 
         int deliverable;
-        int stocks;
+        int readAheads;
     }
 
     static final class Flow implements Comparable<Flow> {
         final Key key;
         final int level;
         final long id;
-        final Map<PartitionKey, Stock> stocks = new TreeMap<>();
-
-        /** Rises by one with each delivery. It must not change while the flow is in {@link Level#ready}. */
+        final Map<PartitionKey, ReadAhead> partitions = new TreeMap<>();
+        /** The partitions with deliverable messages, by the sequence of the oldest. */
+        final NavigableMap<Long, ReadAhead> oldestFirst = new TreeMap<>();
+        /** The retries that must be delivered alone. They do not count as deliverable. */
+        final Map<PartitionKey, NavigableSet<MessageRange>> isolated = new TreeMap<>();
+        /** Rises by one with each delivery. It must not change while the flow is in a set of its level. */
         long virtualTime;
 
         int tracked;
         int deliverable;
+        int leased;
         boolean isReady;
+        boolean isReadyToIsolate;
 
         Flow(Key key, int level, long id, long virtualTime) {
             this.key = key;
             this.level = level;
             this.id = id;
             this.virtualTime = virtualTime;
+        }
+
+        /**
+         * Returns how many messages wait for a backoff, for an idle member, for their record key, or to become dead
+         * letters.
+         */
+        int waiting() {
+            return tracked - deliverable - leased;
         }
 
         @Override
@@ -73,20 +94,20 @@ final class FlowIndex {
     }
 
     /** The tracked messages of one flow in one partition. */
-    static final class Stock {
+    static final class ReadAhead {
         final Flow flow;
         final PartitionKey partition;
+        /** By sequence. */
         final MessageMap deliverable = new MessageMap();
-
-        /** Common to the stocks of the partition. */
-        final int[] deliverableByLevel;
+        /** Common to all flows of the partition. */
+        private final int[] deliverableByLevel;
 
         int tracked;
-
+        int deliverableCount;
         /** The virtual time of the flow up to which this partition has had its part of the flow's share. */
         long virtualTime;
 
-        Stock(Flow flow, PartitionKey partition, int[] deliverableByLevel) {
+        ReadAhead(Flow flow, PartitionKey partition, int[] deliverableByLevel) {
             this.virtualTime = flow.virtualTime;
             this.flow = flow;
             this.partition = partition;
@@ -97,111 +118,144 @@ final class FlowIndex {
     final List<Level> levels =
             Stream.generate(Level::new).limit(Classification.LEVELS).toList();
 
+    /** Whether the latest delivery was an isolated retry. */
+    boolean hasJustIsolated;
+
     private final Map<String, Key> keys = new HashMap<>();
-    private final Map<PartitionKey, int[]> deliverableByLevel = new TreeMap<>();
-    private final Map<PartitionKey, Map<Key, NavigableSet<TrackedMessage>>> lastAttempts = new TreeMap<>();
+    private final Map<PartitionKey, int[]> deliverableByLevel = new HashMap<>();
+    private final boolean classifies;
     private final int leasesMax;
-    private int stockCount;
+    private int deliverableCount;
+    private int isolatedCount;
+    private int readAheadCount;
     private int levelCount;
     private long lastFlowId;
 
     FlowIndex(ShareSettings settings) {
+        this.classifies = settings.classifies();
         this.leasesMax = settings.keyLeasesMax() == 0 ? Integer.MAX_VALUE : settings.keyLeasesMax();
     }
 
-    void add(TrackedMessage message) {
-        Key key = keys.computeIfAbsent(message.stored.getFairnessKey(), absent -> new Key());
-        int level = message.stored.getLevel();
+    void add(MessageRange range) {
+        Key key = keys.computeIfAbsent(classifies ? range.stored.getFairnessKey() : "", Key::new);
+        int level = classifies ? range.stored.getLevel() : 0;
         Flow flow = key.flows[level];
         if (flow == null) {
             // Without the step, a stream of new keys would stop the virtual time, and starve the existing keys.
             flow = new Flow(key, level, ++lastFlowId, levels.get(level).virtualTime + 1);
             key.flows[level] = flow;
         }
-        PartitionKey partition = message.partition();
-        Stock stock = flow.stocks.get(partition);
-        if (stock == null) {
-            stock = new Stock(
+        PartitionKey partition = range.partition();
+        ReadAhead readAhead = flow.partitions.get(partition);
+        if (readAhead == null) {
+            readAhead = new ReadAhead(
                     flow,
                     partition,
                     deliverableByLevel.computeIfAbsent(partition, absent -> new int[Classification.LEVELS]));
-            flow.stocks.put(partition, stock);
-            stockCount++;
-            levelCount += levels.get(level).stocks++ == 0 ? 1 : 0;
+            flow.partitions.put(partition, readAhead);
+            readAheadCount++;
+            levelCount += levels.get(level).readAheads++ == 0 ? 1 : 0;
         }
-        message.stock = stock;
-        stock.tracked++;
-        flow.tracked++;
-        key.tracked++;
+        range.readAhead = readAhead;
+        countTracked(readAhead, range.size());
     }
 
-    /** Removes a message that is neither deliverable nor leased. */
-    void remove(TrackedMessage message) {
-        Stock stock = stockOf(message);
-        Flow flow = stock.flow;
-        if (--stock.tracked == 0) {
-            flow.stocks.remove(stock.partition);
-            stockCount--;
-            levelCount -= --levels.get(flow.level).stocks == 0 ? 1 : 0;
+    /** Removes a range that is neither deliverable nor leased. */
+    void remove(MessageRange range) {
+        ReadAhead readAhead = readAheadOf(range);
+        Flow flow = readAhead.flow;
+        countTracked(readAhead, -range.size());
+        if (readAhead.tracked == 0) {
+            flow.partitions.remove(readAhead.partition);
+            readAheadCount--;
+            levelCount -= --levels.get(flow.level).readAheads == 0 ? 1 : 0;
         }
-        if (--flow.tracked == 0) {
+        if (flow.tracked == 0) {
             flow.key.flows[flow.level] = null;
         }
-        if (--flow.key.tracked == 0) {
-            keys.remove(message.stored.getFairnessKey());
+        if (flow.key.tracked == 0) {
+            keys.remove(flow.key.name);
         }
     }
 
-    /** Idempotent, like {@link #setLastAttempt}. */
-    void setDeliverable(TrackedMessage message, boolean deliverable) {
-        Stock stock = stockOf(message);
-        int before = stock.deliverable.size();
-        if (deliverable) {
-            stock.deliverable.put(message.sequence(), message);
+    private static void countTracked(ReadAhead readAhead, int change) {
+        readAhead.tracked += change;
+        readAhead.flow.tracked += change;
+        readAhead.flow.key.tracked += change;
+    }
+
+    /** Idempotent, like {@link #setIsolated}. */
+    void setDeliverable(MessageRange range, boolean isDeliverable) {
+        ReadAhead readAhead = readAheadOf(range);
+        MessageMap ranges = readAhead.deliverable;
+        if (isDeliverable == (ranges.get(range.sequence()) != null)) {
+            return;
+        }
+        Flow flow = readAhead.flow;
+        long oldest = ranges.isEmpty() ? Long.MAX_VALUE : ranges.first().sequence();
+        if (isDeliverable) {
+            ranges.put(range.sequence(), range);
         } else {
-            stock.deliverable.delete(message.sequence());
+            ranges.delete(range.sequence());
         }
-        int change = stock.deliverable.size() - before;
-        if (change != 0) {
-            stock.flow.deliverable += change;
-            stock.deliverableByLevel[stock.flow.level] += change;
-            levels.get(stock.flow.level).deliverable += change;
-            refresh(stock.flow);
+        if (range.sequence() <= oldest) {
+            flow.oldestFirst.remove(oldest);
+            if (!ranges.isEmpty()) {
+                flow.oldestFirst.put(ranges.first().sequence(), readAhead);
+            }
         }
+        int change = isDeliverable ? range.size() : -range.size();
+        readAhead.deliverableCount += change;
+        readAhead.deliverableByLevel[flow.level] += change;
+        flow.deliverable += change;
+        levels.get(flow.level).deliverable += change;
+        deliverableCount += change;
+        refresh(flow);
     }
 
-    void setLastAttempt(TrackedMessage message, boolean waiting) {
-        Key key = stockOf(message).flow.key;
-        var byKey = lastAttempts.computeIfAbsent(message.partition(), absent -> new LinkedHashMap<>());
-        NavigableSet<TrackedMessage> messages = byKey.computeIfAbsent(key, absent -> new TreeSet<>());
-        if (waiting ? messages.add(message) : messages.remove(message)) {
-            key.lastAttempts += waiting ? 1 : -1;
-            refresh(key);
+    void setIsolated(MessageRange range, boolean isWaiting) {
+        Flow flow = readAheadOf(range).flow;
+        NavigableSet<MessageRange> ranges = flow.isolated.computeIfAbsent(range.partition(), absent -> new TreeSet<>());
+        if (isWaiting ? ranges.add(range) : ranges.remove(range)) {
+            int change = isWaiting ? range.size() : -range.size();
+            flow.key.isolated += change;
+            isolatedCount += change;
         }
-        if (messages.isEmpty()) {
-            byKey.remove(key);
+        if (ranges.isEmpty()) {
+            flow.isolated.remove(range.partition());
         }
+        refresh(flow.key);
     }
 
-    /** Returns the oldest last attempt of a partition whose key may have another lease. */
-    Optional<TrackedMessage> lastAttempt(PartitionKey partition) {
-        return lastAttempts.getOrDefault(partition, Map.of()).entrySet().stream()
-                .filter(entry -> entry.getKey().leases < leasesMax)
-                .map(entry -> entry.getValue().first())
-                .min(Comparator.naturalOrder());
-    }
-
-    void countLease(TrackedMessage message, int change) {
+    /** @param sign 1 for a new lease, and -1 for its end */
+    void countLease(MessageRange range, int sign) {
+        Flow flow = readAheadOf(range).flow;
+        flow.leased += sign * range.size();
+        flow.key.leased += sign * range.size();
         if (leasesMax != Integer.MAX_VALUE) {
-            Key key = stockOf(message).flow.key;
-            key.leases += change;
-            refresh(key);
+            refresh(flow.key);
+        }
+    }
+
+    /**
+     * Returns how many more deliverable messages a flow may lease. Its key keeps one lease free for isolated retries,
+     * which otherwise could wait for its whole backlog. That is never its only lease, because no member may be fit for
+     * them.
+     */
+    int freeLeases(Flow flow) {
+        return leasesMax - flow.key.leased - (flow.key.isolated > 0 && leasesMax > 1 ? 1 : 0);
+    }
+
+    /** A flow whose messages have all waited for their retries has missed no turn, so it must not make up for any. */
+    void onRetryDue(MessageRange range) {
+        Flow flow = readAheadOf(range).flow;
+        if (flow.deliverable == 0 && flow.isolated.isEmpty()) {
+            setVirtualTime(flow, Math.max(flow.virtualTime, levels.get(flow.level).virtualTime));
         }
     }
 
     void setVirtualTime(Flow flow, long virtualTime) {
-        levels.get(flow.level).ready.remove(flow);
-        flow.isReady = false;
+        setReady(flow, false, false);
         flow.virtualTime = virtualTime;
         refresh(flow);
     }
@@ -214,23 +268,31 @@ final class FlowIndex {
         }
     }
 
-    /**
-     * A key keeps one lease free for its last attempts, which otherwise could wait for its whole backlog. That is never
-     * its only lease, because no member may be fit for a last attempt.
-     */
     private void refresh(Flow flow) {
-        int kept = flow.key.lastAttempts > 0 && leasesMax > 1 ? 1 : 0;
-        boolean isReady = flow.deliverable > 0 && flow.key.leases + kept < leasesMax;
-        if (isReady && !flow.isReady) {
-            levels.get(flow.level).ready.add(flow);
-        } else if (!isReady && flow.isReady) {
-            levels.get(flow.level).ready.remove(flow);
-        }
-        flow.isReady = isReady;
+        setReady(
+                flow,
+                flow.deliverable > 0 && freeLeases(flow) > 0,
+                !flow.isolated.isEmpty() && flow.key.leased < leasesMax);
     }
 
-    private static Stock stockOf(TrackedMessage message) {
-        return Objects.requireNonNull(message.stock);
+    private void setReady(Flow flow, boolean isReady, boolean isReadyToIsolate) {
+        Level level = levels.get(flow.level);
+        update(level.ready, flow, flow.isReady, isReady);
+        update(level.readyToIsolate, flow, flow.isReadyToIsolate, isReadyToIsolate);
+        flow.isReady = isReady;
+        flow.isReadyToIsolate = isReadyToIsolate;
+    }
+
+    private static void update(Set<Flow> flows, Flow flow, boolean wasMember, boolean isMember) {
+        if (isMember && !wasMember) {
+            flows.add(flow);
+        } else if (wasMember && !isMember) {
+            flows.remove(flow);
+        }
+    }
+
+    static ReadAhead readAheadOf(MessageRange range) {
+        return Objects.requireNonNull(range.readAhead);
     }
 
     @Nullable Flow flow(int level, String fairnessKey) {
@@ -238,9 +300,30 @@ final class FlowIndex {
         return key == null ? null : key.flows[level];
     }
 
+    Stream<Flow> all() {
+        return keys.values().stream().flatMap(key -> Arrays.stream(key.flows)).filter(Objects::nonNull);
+    }
+
+    int deliverableCount() {
+        return deliverableCount;
+    }
+
+    int deliverableCount(PartitionKey partition) {
+        int[] counts = deliverableByLevel.get(partition);
+        int total = 0;
+        for (int level = 0; counts != null && level < counts.length; level++) {
+            total += counts[level];
+        }
+        return total;
+    }
+
     int deliverableCount(PartitionKey partition, int level) {
         int[] counts = deliverableByLevel.get(partition);
         return counts == null ? 0 : counts[level];
+    }
+
+    int isolatedCount() {
+        return isolatedCount;
     }
 
     /** Returns the number of levels with tracked messages. */
@@ -248,8 +331,11 @@ final class FlowIndex {
         return levelCount;
     }
 
-    /** Returns the number of tracked messages that take about as much heap. */
+    /**
+     * Returns the number of tracked messages that take about as much heap. The limit on partitions covers a single
+     * flow.
+     */
     int cost() {
-        return STOCK_COST * stockCount;
+        return classifies ? READ_AHEAD_COST * readAheadCount : 0;
     }
 }

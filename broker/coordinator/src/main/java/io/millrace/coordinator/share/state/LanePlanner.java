@@ -19,8 +19,9 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * The rescans of one group, which read the first messages of the lanes whose stock is low. A partition has at most one
- * in flight, for any number of lanes. A rescan names its offsets, so no expression can make it skip or repeat a message.
+ * The rescans of one group, which read the first messages of the lanes whose read-ahead is low. A partition has at most
+ * one in flight, for any number of lanes. A rescan names its offsets, so no expression can make it skip or repeat a
+ * message.
  */
 final class LanePlanner {
     /** Each lane may need its own read, so a rescan rather takes this many messages from fewer lanes. */
@@ -45,26 +46,26 @@ final class LanePlanner {
     }
 
     /** Returns the rescan that a partition needs now, which the caller must start. */
-    Optional<ShareEffect.Scan> plan(PartitionKey partition, ShareWindow window, boolean unattended) {
+    Optional<ShareEffect.Scan> plan(PartitionKey partition, MemoryBudget budget, boolean unattended) {
         Collection<Lane> all = state.lanes.of(partition);
-        if (inFlight.containsKey(partition) || all.stream().noneMatch(lane -> isBelow(1, lane, window))) {
+        if (inFlight.containsKey(partition) || all.stream().noneMatch(lane -> isBelow(1, lane, budget))) {
             return Optional.empty();
         }
         // Lanes that will soon be low join, because their messages are often in the same batches.
         List<Lane> lanes = all.stream()
-                .filter(lane -> isBelow(1.5, lane, window))
+                .filter(lane -> isBelow(1.5, lane, budget))
                 .sorted(Comparator.comparingLong(lane -> lane.lastRescan))
                 .toList();
         lanes = lanes.get(0).missed ? lanes.subList(0, 1) : lanes;
-        int countMax = Math.min(ScanPlanner.RECORDS_MAX, window.capacity());
-        int targets = lanes.stream().mapToInt(lane -> window.target(lane.id)).sum();
+        int countMax = Math.min(ScanPlanner.RECORDS_MAX, budget.capacity());
+        int targets = lanes.stream().mapToInt(lane -> budget.target(lane.id)).sum();
         List<Entry> entries = new ArrayList<>();
         boolean classifies = false;
         for (int i = 0; i < lanes.size() && entries.size() < countMax; i++) {
             Lane lane = lanes.get(i);
             Chunk head = lane.head();
-            int portion = Math.max(PORTION_MIN, countMax * window.target(lane.id) / targets);
-            int wanted = 2 * window.target(lane.id) - window.stock(partition, lane.id);
+            int portion = Math.max(PORTION_MIN, countMax * budget.target(lane.id) / targets);
+            int wanted = 2 * budget.target(lane.id) - budget.trackedAhead(partition, lane.id);
             head.offsets
                     .lowest(Math.min(Math.min(wanted, portion), countMax - entries.size()))
                     .forEach(offset -> entries.add(new Entry(offset, head)));
@@ -90,9 +91,21 @@ final class LanePlanner {
                 offsets));
     }
 
-    private boolean isBelow(double targets, Lane lane, ShareWindow window) {
+    private boolean isBelow(double targets, Lane lane, MemoryBudget budget) {
         return lane.pausedUntilMillis <= context.nowMillis
-                && window.stock(lane.partition, lane.id) < targets * window.target(lane.id);
+                && !lane.isDelayed(context.nowMillis)
+                && !hasSurplusRetries(lane, budget)
+                && budget.trackedAhead(lane.partition, lane.id) < targets * budget.target(lane.id);
+    }
+
+    /**
+     * Isolated retries leave one by one, so they would fill the memory. With flows, the budget limits each flow
+     * instead.
+     */
+    private boolean hasSurplusRetries(Lane lane, MemoryBudget budget) {
+        return !state.settings.classifies()
+                && state.index().flows.isolatedCount() >= budget.readAhead
+                && state.settings.isIsolated(lane.head().header.getDelivery(), 1);
     }
 
     void cancel(PartitionKey partition) {
@@ -118,7 +131,7 @@ final class LanePlanner {
             }
             StoredShareMessage message = found.get(entry.offset());
             boolean wasRead = entry.offset() < result.nextOffset();
-            if (wasRead && (message == null || intake.add(message, chunk.lane))) {
+            if (wasRead && (message == null || intake.add(message, chunk))) {
                 lost += message == null ? 1 : 0;
                 var trim = trims.computeIfAbsent(chunk, LanePlanner::newTrim).setFirstOffset(entry.offset() + 1);
                 if (message != null && message.getTimestampMillis() >= 0) {
@@ -130,7 +143,7 @@ final class LanePlanner {
                 stopped.add(chunk);
                 chunk.lane.missed = !trims.containsKey(chunk);
                 // The next lane is full, or the record is not stable yet. Another rescan would end in the same way.
-                if (wasRead ? intake.window.capacity() > 0 : entry.offset() == scan.offset()) {
+                if (wasRead ? !intake.isFull() : entry.offset() == scan.offset()) {
                     chunk.lane.pausedUntilMillis = context.nowMillis + PAUSE_MILLIS;
                 }
             }
@@ -174,12 +187,12 @@ final class LanePlanner {
 
     /** Returns the highest level whose next messages in these topics are being read, or 0. */
     int awaitedLevel(Set<Long> topicIds) {
-        ShareWindow window = new ShareWindow(state, context);
+        MemoryBudget budget = new MemoryBudget(state, context);
         return inFlight.entrySet().stream()
                 .filter(it -> topicIds.contains(it.getKey().topicId())
                         && context.nowMillis < it.getValue().startMillis() + STRICT_WAIT_MILLIS)
                 .flatMap(it -> state.lanes.of(it.getKey()).stream())
-                .filter(lane -> lane.id.level() > 0 && isBelow(2, lane, window))
+                .filter(lane -> lane.id.level() > 0 && isBelow(2, lane, budget))
                 .mapToInt(lane -> lane.id.level())
                 .max()
                 .orElse(0);

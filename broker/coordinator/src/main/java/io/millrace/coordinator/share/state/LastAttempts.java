@@ -1,20 +1,28 @@
 package io.millrace.coordinator.share.state;
 
-import io.millrace.protocol.PartitionKey;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rules that keep the last attempt of a message apart from other messages. A consumer that fails, hangs or crashes
- * does so for everything that it holds, so a last attempt goes only to a member without leases, which then gets nothing
- * else. One busy member at a time gets no messages, so that it becomes idle. Not stored: a new coordinator starts again.
+ * The rules that keep the last attempt of a message apart from other messages. A consumer that hangs, crashes or
+ * releases a whole poll fails for everything that it holds, so the group cannot know which message is bad. The last
+ * attempt after such a failure goes only to a member without leases, which then gets nothing else.
+ * {@link FairScheduler} decides when. Until then, no member waits. Then one busy member gets no messages, so that it
+ * becomes idle. Not stored.
  *
  * <p>A consumer may be waiting for more messages before it settles any. One that has been refused for longer than a lease
  * is therefore served without isolation, until it has no leases or no last attempts are left.
  */
 final class LastAttempts {
+    /** Whether the scheduler would choose an isolated retry now. */
+    enum Turn {
+        NO,
+        /** In a partition that this request cannot take. */
+        ELSEWHERE,
+        HERE
+    }
+
     /** What a member may acquire. */
     enum Offer {
         NOTHING,
@@ -43,35 +51,34 @@ final class LastAttempts {
         this.context = context;
     }
 
-    /** @param selects whether the request can take messages of a partition now */
-    Offer offer(String memberId, Predicate<PartitionKey> selects) {
-        Offer isolated = isolatedOffer(memberId, selects);
+    Offer offer(String memberId, Turn turn) {
+        Offer isolated = isolatedOffer(memberId, turn);
         long refusedMillis = context.nowMillis - refusedSinceMillis.getOrDefault(memberId, context.nowMillis);
         if (isolated != Offer.NOTHING || refusedMillis <= state.settings.leaseMillis()) {
             return isolated;
         }
-        return wantsOne(memberId, selects) ? Offer.LAST_ATTEMPT : Offer.OTHER_MESSAGES;
+        return wantsOne(memberId, turn) ? Offer.LAST_ATTEMPT : Offer.OTHER_MESSAGES;
     }
 
-    private Offer isolatedOffer(String memberId, Predicate<PartitionKey> selects) {
+    private Offer isolatedOffer(String memberId, Turn turn) {
         MessageIndex index = state.index();
         if (index.holdsLastAttempt(memberId)) {
             return Offer.NOTHING;
-        } else if (!index.holdsLeases(memberId) && wantsOne(memberId, selects)) {
+        } else if (!index.holdsLeases(memberId) && wantsOne(memberId, turn)) {
             return Offer.LAST_ATTEMPT;
         }
         // A Kafka consumer asks several brokers for different partitions, and all of these requests must wait.
-        return memberId.equals(draining) && isDraining() ? Offer.NOTHING : Offer.OTHER_MESSAGES;
+        return memberId.equals(draining) && isDraining(turn) ? Offer.NOTHING : Offer.OTHER_MESSAGES;
     }
 
     /** Must precede {@link #offer} for a request. It may choose the member to be drained. */
-    void onRequest(String memberId, Predicate<PartitionKey> selects) {
-        if ((!isDraining() || memberId.equals(draining)) && wantsOne(memberId, selects)) {
+    void onRequest(String memberId, Turn turn) {
+        if ((!isDraining(turn) || memberId.equals(draining)) && wantsOne(memberId, turn)) {
             boolean busy = state.index().holdsLeases(memberId);
             draining = busy ? memberId : null;
             drainUntilMillis = context.nowMillis + DRAIN_MILLIS;
         }
-        if (isolatedOffer(memberId, selects) == Offer.NOTHING) {
+        if (isolatedOffer(memberId, turn) == Offer.NOTHING) {
             refusedSinceMillis.putIfAbsent(memberId, context.nowMillis);
             evictOldest(refusedSinceMillis);
         } else {
@@ -79,19 +86,16 @@ final class LastAttempts {
         }
     }
 
-    private boolean isDraining() {
-        return draining != null
-                && context.nowMillis < drainUntilMillis
-                && !state.index().lastAttempts.isEmpty();
+    private boolean isDraining(Turn turn) {
+        return draining != null && context.nowMillis < drainUntilMillis && turn != Turn.NO;
     }
 
-    private boolean wantsOne(String memberId, Predicate<PartitionKey> selects) {
-        return state.index().lastAttempts.keySet().stream().anyMatch(selects)
-                && suspectUntilMillis.getOrDefault(memberId, 0L) <= context.nowMillis;
+    private boolean wantsOne(String memberId, Turn turn) {
+        return turn == Turn.HERE && suspectUntilMillis.getOrDefault(memberId, 0L) <= context.nowMillis;
     }
 
     /** A lease of a session belongs to a Kafka consumer, whose next fetch proves that it works. */
-    void onExpired(TrackedMessage leased) {
+    void onExpired(MessageRange leased) {
         if (leased.delivery.getSessionId() == 0) {
             String memberId = leased.delivery.getMemberId();
             suspectUntilMillis.remove(memberId);

@@ -16,7 +16,8 @@ public record Lease(MessageLocation location, int deliveryCount) {
         List<Lease> leases = new ArrayList<>();
         for (ShareReply.LeaseRun run : acquired.getRunsList()) {
             PartitionKey partition = new PartitionKey(run.getTopicId(), run.getPartition());
-            for (long offset : run.getOffsetsList()) {
+            for (int i = 0; i < run.getOffsetsCount(); i++) {
+                long offset = run.getOffsets(i);
                 var at = new MessageLocation(partition, offset, run.getDeadLetterTopicId(), run.getDeadLetterOffset());
                 leases.add(new Lease(at, run.getDeliveryCount()));
             }

@@ -22,6 +22,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -30,8 +31,6 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The deliveries of one group. The states extend those of KIP-932 with retry delays and dead letters.
@@ -60,6 +59,7 @@ final class LeaseManager {
     private static final long NEXT_REQUEST_MILLIS = 1_000;
 
     private static final long AVOID_MILLIS = 30_000;
+    private static final long WAKE_AGAIN_MILLIS = 20;
     private static final OptionalLong GROUP_BACKOFF = OptionalLong.empty();
 
     /** The topics and partitions of a request as sets, because each event looks them up for the waiting requests. */
@@ -88,6 +88,14 @@ final class LeaseManager {
      */
     private record Waiter(Selection selection, long untilMillis, List<Long> waitIds) {}
 
+    /**
+     * The leases of a member that an action names.
+     *
+     * @param isExact whether the action is known to name all messages of these ranges
+     * @param otherOffsets the named offsets that the member does not hold
+     */
+    private record Held(Set<MessageRange> ranges, boolean isExact, List<Long> otherOffsets) {}
+
     private record Receipt(String action, int deliveryCount, PartitionKey partition, long offset) {}
 
     private final ShareGroupState state;
@@ -106,6 +114,8 @@ final class LeaseManager {
 
     /** If sending consumers to another broker leads to no lease by this time, they wait, so that they do not spin. */
     private long sendsOnUntilMillis = Long.MAX_VALUE;
+    /** When to wake further members, in case the one that was woken has gone away. */
+    private long wakeAgainMillis = Long.MAX_VALUE;
 
     LeaseManager(ShareGroupState state, ShareContext context, CircuitBreaker breaker, LanePlanner lanes) {
         this.lanes = lanes;
@@ -122,11 +132,12 @@ final class LeaseManager {
         Waiter previous = waiters.remove(key);
         avoidedUntilMillis.values().removeIf(millis -> millis <= context.nowMillis);
         activeMillis.keySet().retainAll(state.cursors.keySet());
-        if (state.index().flows != null) {
+        if (state.settings.classifies()) {
             selection.partitions().stream().filter(state.cursors::containsKey).forEach(this::markActive);
         }
-        lastAttempts.onRequest(memberId, partition -> takesLastAttempt(selection, partition));
-        List<TrackedMessage> chosen = choose(request, memberId, selection);
+        LastAttempts.Turn turn = isolatedTurn(selection);
+        lastAttempts.onRequest(memberId, turn);
+        List<MessageRange> chosen = choose(request, selection, lastAttempts.offer(memberId, turn));
         int leaseMillis = state.settings.leaseMillis();
         sendsOnUntilMillis = chosen.isEmpty() ? sendsOnUntilMillis : Long.MAX_VALUE;
         if (chosen.isEmpty() && context.nowMillis < sendsOnUntilMillis && belongsElsewhere(memberId, selection)) {
@@ -152,22 +163,22 @@ final class LeaseManager {
                 .setMemberId(memberId)
                 .setSessionId(request.getSessionId())
                 .setLeaseMillis(leaseMillis));
-        state.count(Outcome.DELIVERED, chosen.size());
+        state.count(Outcome.DELIVERED, MessageRange.countMessages(chosen));
         return acquired(chosen);
     }
 
     private void markActive(PartitionKey partition) {
-        if (state.index().flows != null) {
+        if (state.settings.classifies()) {
             activeMillis.put(partition, context.nowMillis);
         }
     }
 
-    private ShareReply acquired(List<TrackedMessage> leased) {
+    private ShareReply acquired(List<MessageRange> leased) {
         var acquired = ShareReply.Acquired.newBuilder()
                 .setLeaseMillis(state.settings.leaseMillis())
                 .setReadCommitted(state.settings.readCommitted());
         ShareReply.LeaseRun.Builder run = null;
-        for (TrackedMessage message : leased) {
+        for (MessageRange message : leased) {
             StoredShareMessage stored = message.stored;
             if (run == null || !continues(run, message)) {
                 run = acquired.addRunsBuilder()
@@ -177,13 +188,16 @@ final class LeaseManager {
                         .setDeadLetterTopicId(stored.getDeadLetterTopicId())
                         .setDeadLetterOffset(stored.getDeadLetterOffset());
             }
-            run.addOffsets(stored.getOffset());
-            acquired.setSizeBytes(acquired.getSizeBytes() + stored.getSizeBytes());
+            for (int i = 0; i < message.size(); i++) {
+                StoredShareMessage each = message.messages.get(i);
+                run.addOffsets(each.getOffset());
+                acquired.setSizeBytes(acquired.getSizeBytes() + each.getSizeBytes());
+            }
         }
         return reply().setAcquired(acquired).build();
     }
 
-    private static boolean continues(ShareReply.LeaseRun.Builder run, TrackedMessage message) {
+    private static boolean continues(ShareReply.LeaseRun.Builder run, MessageRange message) {
         return run.getTopicId() == message.stored.getTopicId()
                 && run.getPartition() == message.stored.getPartition()
                 && run.getDeliveryCount() == message.delivery.getCount()
@@ -191,69 +205,45 @@ final class LeaseManager {
                 && message.stored.getDeadLetterTopicId() == 0;
     }
 
-    private List<TrackedMessage> choose(Acquire request, String memberId, Selection selection) {
+    private List<MessageRange> choose(Acquire request, Selection selection, LastAttempts.Offer offer) {
         LeaseBatch batch =
                 new LeaseBatch(state, request, Math.min(allowance(), MESSAGES_PER_EVENT_MAX), context.nowMillis);
-        MessageIndex index = state.index();
-        FlowIndex flows = index.flows;
-        Predicate<PartitionKey> takesLast = partition -> takesLastAttempt(selection, partition);
         Predicate<PartitionKey> takes = partition -> selection.includes(partition) && batch.freeLeases(partition) > 0;
-        switch (lastAttempts.offer(memberId, takesLast)) {
+        FairScheduler scheduler = scheduler(selection, takes.and(this::isReadable));
+        switch (offer) {
             case NOTHING -> {}
-            case LAST_ATTEMPT -> {
-                if (flows == null) {
-                    fillInOrder(batch, select(index.lastAttempts, takesLast));
-                } else {
-                    index.lastAttempts.keySet().stream()
-                            .filter(takesLast)
-                            .flatMap(partition -> flows.lastAttempt(partition).stream())
-                            .min(Comparator.naturalOrder())
-                            .ifPresent(batch::add);
-                }
-            }
+            case LAST_ATTEMPT -> scheduler.fillWithIsolated(batch);
             case OTHER_MESSAGES -> {
-                if (flows == null) {
-                    fillInOrder(batch, select(index.deliverable, takes));
-                } else {
-                    scheduler(flows, selection, takes.and(partition -> !avoidedUntilMillis.containsKey(partition)))
-                            .fill(batch);
-                    if (batch.size() == 0 && !avoidedUntilMillis.isEmpty()) {
-                        scheduler(flows, selection, takes).fill(batch);
-                    }
-                    // The reply has one run for adjacent messages of a partition.
-                    batch.chosen.sort(
-                            Comparator.comparing(TrackedMessage::partition).thenComparing(Comparator.naturalOrder()));
+                scheduler.fill(batch);
+                if (batch.isEmpty() && !avoidedUntilMillis.isEmpty()) {
+                    scheduler(selection, takes).fill(batch);
                 }
             }
         }
-        // A twin that stayed deliverable would wake the waiting consumers in a busy loop.
-        state.transition(batch.twins, message -> delayed(message, WAIT_MILLIS_MAX));
+        // The reply has one run for adjacent messages of a partition.
+        batch.chosen.sort(Comparator.comparing(MessageRange::partition).thenComparing(Comparator.naturalOrder()));
+        // A duplicate that stayed deliverable would wake the waiting consumers in a busy loop.
+        state.transition(batch.duplicates, message -> delayed(message, WAIT_MILLIS_MAX));
         return batch.chosen;
     }
 
-    /** Takes from as few partitions as possible, oldest first. */
-    private void fillInOrder(LeaseBatch batch, Stream<MessageMap> partitions) {
-        Comparator<MessageMap> order = batch.isProbe
-                ? Comparator.comparingLong(set -> -set.last().sequence())
-                : Comparator.comparingLong(set -> set.first().sequence());
-        for (MessageMap partition : partitions
-                .sorted(Comparator.comparing(this::isAvoided).thenComparing(order))
-                .toList()) {
-            if (batch.isFull() || (isAvoided(partition) && !batch.chosen.isEmpty())) {
-                break;
-            }
-            int free = batch.freeLeases(partition.first().partition());
-            for (TrackedMessage message : batch.isProbe ? List.of(partition.last()) : partition) {
-                if (--free < 0 || !batch.add(message)) {
-                    break;
-                }
-            }
+    private LastAttempts.Turn isolatedTurn(Selection selection) {
+        Predicate<PartitionKey> inTopics = partition -> selection.topicIds().contains(partition.topicId())
+                && state.freeLeases(partition) > 0
+                && isReadable(partition);
+        if (state.index().flows.isolatedCount() == 0) {
+            return LastAttempts.Turn.NO;
+        } else if (scheduler(selection, inTopics.and(selection::includes)).nextIsolated() != null) {
+            return LastAttempts.Turn.HERE;
         }
+        return scheduler(selection, inTopics).nextIsolated() == null
+                ? LastAttempts.Turn.NO
+                : LastAttempts.Turn.ELSEWHERE;
     }
 
-    private FairScheduler scheduler(FlowIndex flows, Selection selection, Predicate<PartitionKey> reachable) {
+    private FairScheduler scheduler(Selection selection, Predicate<PartitionKey> reachable) {
         return new FairScheduler(
-                flows,
+                state.index().flows,
                 selection.messagesMax(),
                 reachable,
                 partition -> isServedElsewhere(selection, partition),
@@ -266,62 +256,38 @@ final class LeaseManager {
     private boolean isServedElsewhere(Selection selection, PartitionKey partition) {
         long sinceMillis =
                 context.nowMillis - (selection.rotates() ? state.settings.leaseMillis() : NEXT_REQUEST_MILLIS);
-        return selection.topicIds().contains(partition.topicId())
+        return state.settings.classifies()
+                && selection.topicIds().contains(partition.topicId())
                 && !selection.includes(partition)
                 && state.freeLeases(partition) > 0
-                && !avoidedUntilMillis.containsKey(partition)
+                && isReadable(partition)
                 && (state.index().leaseCount(partition) > 0
                         || activeMillis.getOrDefault(partition, Long.MIN_VALUE) > sinceMillis);
     }
 
     /** Returns whether a wait would only keep the consumer from the broker that has messages for it. */
     private boolean belongsElsewhere(String memberId, Selection selection) {
-        FlowIndex flows = state.index().flows;
-        return flows != null
+        return state.settings.classifies()
                 && selection.rotates()
                 && allowance() > 0
-                && lastAttempts.offer(memberId, partition -> false) != LastAttempts.Offer.NOTHING
-                && scheduler(flows, selection, partition -> isServedElsewhere(selection, partition))
+                && lastAttempts.offer(memberId, isolatedTurn(selection)) != LastAttempts.Offer.NOTHING
+                && scheduler(selection, partition -> isServedElsewhere(selection, partition))
                         .hasMessages();
     }
 
     /** @param known the results for other members during this event */
     private boolean hasMessagesFor(String memberId, Selection selection, Map<Selection, Boolean> known) {
-        FlowIndex flows = state.index().flows;
-        Predicate<PartitionKey> takes = partition -> takes(selection, partition);
-        return switch (lastAttempts.offer(memberId, partition -> takesLastAttempt(selection, partition))) {
+        Predicate<PartitionKey> takes = partition -> selection.includes(partition) && state.freeLeases(partition) > 0;
+        return switch (lastAttempts.offer(memberId, isolatedTurn(selection))) {
             case NOTHING -> false;
             case LAST_ATTEMPT -> true;
             case OTHER_MESSAGES ->
-                state.index().deliverable.keySet().stream().anyMatch(takes)
-                        && (flows == null
-                                || known.computeIfAbsent(selection, it -> scheduler(flows, it, takes)
-                                        .hasMessages()));
+                known.computeIfAbsent(selection, it -> scheduler(it, takes).hasMessages());
         };
     }
 
-    private static Stream<MessageMap> select(Map<PartitionKey, MessageMap> messages, Predicate<PartitionKey> wanted) {
-        return messages.entrySet().stream()
-                .filter(entry -> wanted.test(entry.getKey()))
-                .map(Map.Entry::getValue);
-    }
-
-    private boolean takes(Selection selection, PartitionKey partition) {
-        return selection.includes(partition) && state.freeLeases(partition) > 0;
-    }
-
-    /** Last attempts come first, so one that cannot be read would keep its member from all other messages. */
-    private boolean takesLastAttempt(Selection selection, PartitionKey partition) {
-        FlowIndex flows = state.index().flows;
-        return takes(selection, partition)
-                && !avoidedUntilMillis.containsKey(partition)
-                && (flows == null
-                        || state.settings.keyLeasesMax() == 0
-                        || flows.lastAttempt(partition).isPresent());
-    }
-
-    private boolean isAvoided(MessageMap partition) {
-        return avoidedUntilMillis.containsKey(partition.first().partition());
+    private boolean isReadable(PartitionKey partition) {
+        return !avoidedUntilMillis.containsKey(partition);
     }
 
     /** Returns how many more leases the group may grant. Unwritten dead letters count, for backpressure. */
@@ -331,12 +297,18 @@ final class LeaseManager {
                 breaker.allowance(), context.limits.inFlightMax() - index.leaseCount() - index.deadLetterBacklog());
     }
 
-    /** Ends the wait of at most one member per deliverable message. */
+    /**
+     * Ends the wait of one member for each selection. If messages are left after its request, that event wakes the
+     * next.
+     */
     void wakeWaiters() {
+        wakeAgainMillis = Long.MAX_VALUE;
         if (waiters.isEmpty()) {
             return;
         }
-        int remaining = Math.min(allowance(), state.index().deliverableCount());
+        int remaining = Math.min(
+                allowance(),
+                state.index().flows.deliverableCount() + state.index().flows.isolatedCount());
         Map<Selection, Boolean> known = new HashMap<>();
         for (var entries = waiters.entrySet().iterator(); entries.hasNext(); ) {
             Map.Entry<WaitKey, Waiter> entry = entries.next();
@@ -350,6 +322,8 @@ final class LeaseManager {
                 for (Long waitId : entry.getValue().waitIds()) {
                     context.completions.add(new StateChange.Completion<>(waitId, empty));
                 }
+                known.put(entry.getValue().selection(), false);
+                wakeAgainMillis = context.nowMillis + WAKE_AGAIN_MILLIS;
                 entries.remove();
                 remaining--;
             }
@@ -375,23 +349,24 @@ final class LeaseManager {
         // Built on demand, because only a late or repeated settlement needs it.
         Set<Receipt> earlier = null;
         for (LeaseAction action : actions) {
-            MessageMap held = new MessageMap();
+            Held held = findHeld(memberId, action);
             var failed = ShareReply.NotLeased.newBuilder();
-            for (int i = 0; i < action.getOffsetsCount(); i++) {
-                long offset = action.getOffsets(i);
-                TrackedMessage message = heldAt(memberId, action, offset);
-                if (message != null) {
-                    held.put(offset, message);
-                    continue;
-                }
+            for (long offset : held.otherOffsets()) {
                 earlier = earlier == null ? receiptsOf(memberId) : earlier;
                 if (!earlier.contains(new Receipt(
                         action.getAction().name(), action.getDeliveryCount(), partitionOf(action), offset))) {
                     failed.addOffsets(offset);
                 }
             }
-            if (!held.isEmpty()) {
-                apply(memberId, action, held, kafka);
+            if (held.isExact()) {
+                apply(memberId, action, held.ranges(), kafka);
+            } else if (!held.ranges().isEmpty()) {
+                Set<Long> named = new HashSet<>(action.getOffsetsList());
+                apply(
+                        memberId,
+                        action,
+                        state.select(held.ranges(), message -> named.contains(message.getOffset())),
+                        kafka);
             }
             settled.addNotLeased(failed);
         }
@@ -402,20 +377,19 @@ final class LeaseManager {
     private ShareReply.Settled.Builder settleByPartition(String memberId, List<LeaseAction> actions) {
         Map<PartitionKey, Long> lastNotHeld = new TreeMap<>();
         for (LeaseAction action : actions) {
-            action.getOffsetsList().stream()
-                    .filter(offset -> heldAt(memberId, action, offset) == null
-                            || (action.getAction() == Action.RENEW && !state.settings.renewable()))
+            boolean isRefused = action.getAction() == Action.RENEW && !state.settings.renewable();
+            (isRefused ? action.getOffsetsList() : findHeld(memberId, action).otherOffsets())
                     .forEach(offset -> lastNotHeld.merge(partitionOf(action), offset, Math::max));
         }
         // Kafka ignores offsets below the start offset. Finding that takes linear time, so only a miss does it.
         if (!lastNotHeld.isEmpty()) {
             Map<PartitionKey, Long> starts = new HashMap<>();
             state.cursors.forEach((key, cursor) -> starts.put(key, state.lanes.startOffset(key, cursor.getPosition())));
-            state.messages.forEach(it -> starts.merge(it.partition(), it.stored.getOffset(), Math::min));
+            state.messages().forEach(it -> starts.merge(it.partition(), it.stored.getOffset(), Math::min));
             lastNotHeld.entrySet().removeIf(last -> last.getValue() < starts.getOrDefault(last.getKey(), 0L));
         }
         Predicate<LeaseAction> valid = action -> !lastNotHeld.containsKey(partitionOf(action));
-        settleEach(memberId, actions.stream().filter(valid).toList(), true);
+        settleEach(memberId, withKnownFailure(actions.stream().filter(valid).toList()), true);
         var settled = ShareReply.Settled.newBuilder();
         for (LeaseAction action : actions) {
             settled.addNotLeasedBuilder().addAllOffsets(valid.test(action) ? List.of() : action.getOffsetsList());
@@ -424,16 +398,68 @@ final class LeaseManager {
     }
 
     /**
-     * Returns the message if the member holds it. A lease can expire and go to the same member again while a settlement
-     * is in flight. The delivery count keeps that settlement from ending the new lease.
+     * A Kafka consumer that releases only one record of its poll, and accepts a later one, has singled that record out.
      */
-    private @Nullable TrackedMessage heldAt(String memberId, LeaseAction action, long offset) {
-        TrackedMessage message = state.index().leasedAt(partitionOf(action), offset);
-        return message != null
-                        && message.delivery.getMemberId().equals(memberId)
-                        && (action.getDeliveryCount() == 0 || action.getDeliveryCount() == message.delivery.getCount())
-                ? message
-                : null;
+    private static List<LeaseAction> withKnownFailure(List<LeaseAction> actions) {
+        List<LeaseAction> releases = actions.stream()
+                .filter(action -> action.getAction() == Action.RELEASE)
+                .toList();
+        if (releases.size() != 1 || releases.get(0).getOffsetsCount() != 1) {
+            return actions;
+        }
+        LeaseAction release = releases.get(0);
+        boolean hasContinued = actions.stream()
+                .filter(it -> it.getAction() == Action.ACKNOWLEDGE
+                        && it.getPartition().equals(release.getPartition()))
+                .anyMatch(it -> it.getOffsetsList().stream().anyMatch(offset -> offset > release.getOffsets(0)));
+        return actions.stream()
+                .map(it -> it.equals(release)
+                        ? it.toBuilder().setFailedAlone(hasContinued).build()
+                        : it)
+                .toList();
+    }
+
+    /**
+     * Finds the leases that an action names. A lease can expire and go to the same member again while a settlement is
+     * in flight. The delivery count keeps that settlement from ending the new lease.
+     */
+    private Held findHeld(String memberId, LeaseAction action) {
+        MessageMap leases = state.index().leasesOf(partitionOf(action));
+        Set<MessageRange> ranges = new LinkedHashSet<>();
+        List<Long> otherOffsets = new ArrayList<>();
+        MessageRange previous = null;
+        boolean ascends = true;
+        for (int i = 0; i < action.getOffsetsCount(); i++) {
+            ascends &= i == 0 || action.getOffsets(i - 1) < action.getOffsets(i);
+            MessageRange range = leases.get(action.getOffsets(i));
+            if (range != null && range.equals(previous)) {
+                continue;
+            }
+            if (range != null
+                    && range.delivery.getMemberId().equals(memberId)
+                    && (action.getDeliveryCount() == 0 || action.getDeliveryCount() == range.delivery.getCount())) {
+                ranges.add(range);
+                previous = range;
+            } else {
+                otherOffsets.add(action.getOffsets(i));
+            }
+        }
+        int named = action.getOffsetsCount() - otherOffsets.size();
+        return new Held(ranges, ascends && named > 0 && named == MessageRange.countMessages(ranges), otherOffsets);
+    }
+
+    /**
+     * A Kafka consumer asks all brokers at once, and then works through their responses one by one. When it has
+     * finished one, the leases of those that waited behind it start again. A later response cannot have been ahead of
+     * them, so the leases of a response that was lost still expire.
+     */
+    private void restartQueuedLeases(String memberId, MessageRange finished) {
+        for (MessageRange other : state.index().leasedBy(memberId)) {
+            if (other.delivery.getSessionId() != finished.delivery.getSessionId()
+                    && finished.leasedAtMillis < other.leasedAtMillis + NEXT_REQUEST_MILLIS) {
+                state.index().timers.schedule(other, context.nowMillis + other.delivery.getLeaseMillis());
+            }
+        }
     }
 
     private static PartitionKey partitionOf(LeaseAction action) {
@@ -453,19 +479,28 @@ final class LeaseManager {
         return receipts;
     }
 
-    private void apply(String memberId, LeaseAction action, Collection<TrackedMessage> held, boolean kafka) {
+    private void apply(String memberId, LeaseAction action, Collection<MessageRange> held, boolean kafka) {
         markActive(partitionOf(action));
+        int count = MessageRange.countMessages(held);
+        if (kafka && action.getAction() != Action.RENEW) {
+            restartQueuedLeases(memberId, held.iterator().next());
+        }
         String reason = action.getReason();
         OptionalLong delayMillis = action.hasDelayMillis() ? OptionalLong.of(action.getDelayMillis()) : GROUP_BACKOFF;
         switch (action.getAction()) {
             case ACKNOWLEDGE -> {
                 state.finish(held, Outcome.ACKNOWLEDGED);
-                breaker.record(false, held.size());
+                breaker.record(false, count);
             }
-            case RELEASE -> retry(held, delayMillis, reason.isEmpty() ? "released with no retries left" : reason);
+            case RELEASE ->
+                retry(
+                        held,
+                        delayMillis,
+                        reason.isEmpty() ? "released with no retries left" : reason,
+                        action.getFailedAlone());
             case REJECT -> {
                 state.transition(held, message -> failed(message, reason.isEmpty() ? "rejected" : reason));
-                breaker.record(true, held.size());
+                breaker.record(true, count);
             }
             // The same state again makes the index restart the lease's timer. Only a Kafka client learns of a new
             // duration.
@@ -488,44 +523,49 @@ final class LeaseManager {
                     .setDeliveryCount(action.getDeliveryCount())
                     .setTopicId(action.getPartition().getTopicId())
                     .setPartition(action.getPartition().getPartition());
-            held.forEach(message -> receipt.addOffsets(message.stored.getOffset()));
+            for (MessageRange range : held) {
+                for (int i = 0; i < range.size(); i++) {
+                    receipt.addOffsets(range.messages.get(i).getOffset());
+                }
+            }
             state.write(ShareGroupState.newRecord().setReceipt(receipt));
         }
     }
 
     void leave(String memberId) {
         waiters.keySet().removeIf(key -> key.memberId().equals(memberId));
-        returnUncounted(state.index()
-                .leased()
-                .filter(message -> message.delivery.getMemberId().equals(memberId))
-                .toList());
+        returnUncounted(List.copyOf(state.index().leasedBy(memberId)));
     }
 
     /** A disconnected member may still be processing its messages, so it keeps them if the group orders keys. */
     ShareReply endSession(ShareCommand.EndSession end) {
         String memberId = context.memberKey(end.getMemberId());
-        List<TrackedMessage> held = state.index()
-                .leased()
-                .filter(it -> it.delivery.getSessionId() == end.getSessionId()
-                        && it.delivery.getMemberId().equals(memberId))
+        List<MessageRange> held = state.index().leasedBy(memberId).stream()
+                .filter(it -> it.delivery.getSessionId() == end.getSessionId())
                 .toList();
         if (!end.getDisconnected() && !state.settings.kafkaDefaults()) {
             returnUncounted(held);
         } else if (!held.isEmpty() && !(end.getDisconnected() && state.settings.keyOrdered())) {
-            retry(held, GROUP_BACKOFF, "the share session ended with no retries left");
+            retry(held, GROUP_BACKOFF, "the share session ended with no retries left", false);
         }
         return ShareMessages.DONE;
     }
 
-    private void returnUncounted(Collection<TrackedMessage> held) {
+    private void returnUncounted(Collection<MessageRange> held) {
         state.transition(held, message -> message.next(Status.AVAILABLE).setCount(message.delivery.getCount() - 1));
     }
 
     /** Ends failed deliveries. Each message waits for its retry, or fails for good if it has no retries left. */
-    private void retry(Collection<TrackedMessage> held, OptionalLong delayMillis, String reason) {
+    private void retry(Collection<MessageRange> held, OptionalLong delayMillis, String reason, boolean failedAlone) {
         ShareSettings settings = state.settings;
         long pauseMillis = settings.breakerPauseMillis() * (breaker.isOpen() ? PROBE_DELAY_PAUSES : 1);
-        breaker.record(true, held.size());
+        breaker.record(true, MessageRange.countMessages(held));
+        state.count(
+                Outcome.RETRIED,
+                held.stream()
+                        .filter(range -> breaker.isOpen() || range.delivery.getCount() <= settings.retriesMax())
+                        .mapToLong(MessageRange::size)
+                        .sum());
         state.transition(held, message -> {
             int count = message.delivery.getCount();
             if (breaker.isOpen()) {
@@ -535,16 +575,12 @@ final class LeaseManager {
             }
             return count > settings.retriesMax()
                     ? failed(message, reason)
-                    : delayed(message, delayMillis.orElse(settings.backoffAfter(count)));
+                    : delayed(message, delayMillis.orElse(settings.backoffAfter(count)))
+                            .setFailedAlone(failedAlone);
         });
-        state.count(
-                Outcome.RETRIED,
-                held.stream()
-                        .filter(message -> message.status() != Status.FAILED)
-                        .count());
     }
 
-    private StoredDelivery.Builder delayed(TrackedMessage message, long delayMillis) {
+    private StoredDelivery.Builder delayed(MessageRange message, long delayMillis) {
         return delayMillis == 0
                 ? message.next(Status.AVAILABLE)
                 : message.next(Status.DELAYED)
@@ -552,26 +588,26 @@ final class LeaseManager {
                         .setLeaseMillis(delayMillis > Integer.MAX_VALUE ? 0 : (int) delayMillis);
     }
 
-    private static StoredDelivery.Builder failed(TrackedMessage message, String reason) {
+    private static StoredDelivery.Builder failed(MessageRange message, String reason) {
         return message.next(Status.FAILED).setReason(reason);
     }
 
     long nextDeadlineMillis() {
-        return state.index().timers.nextDueMillis();
+        return Math.min(wakeAgainMillis, state.index().timers.nextDueMillis());
     }
 
     /** Ends the leases, delays and times to live that are due. */
     void expire() {
-        List<TrackedMessage> leased = new ArrayList<>();
-        List<TrackedMessage> retried = new ArrayList<>();
-        List<TrackedMessage> outlived = new ArrayList<>();
-        for (TrackedMessage message : state.index().timers.due(context.nowMillis, MESSAGES_PER_EVENT_MAX)) {
+        List<MessageRange> leased = new ArrayList<>();
+        List<MessageRange> retried = new ArrayList<>();
+        List<MessageRange> outlived = new ArrayList<>();
+        for (MessageRange message : state.index().timers.due(context.nowMillis, MESSAGES_PER_EVENT_MAX)) {
             boolean delayEnded = message.status() == Status.DELAYED && message.retryAtMillis <= context.nowMillis;
             (message.status() == Status.LEASED ? leased : delayEnded ? retried : outlived).add(message);
         }
         if (!leased.isEmpty()) {
             leased.forEach(lastAttempts::onExpired);
-            retry(leased, GROUP_BACKOFF, "the lease expired with no retries left");
+            retry(leased, GROUP_BACKOFF, "the lease expired with no retries left", false);
         }
         state.transition(retried, message -> message.next(Status.AVAILABLE));
         state.transition(outlived, message -> failed(message, "the time to live expired"));

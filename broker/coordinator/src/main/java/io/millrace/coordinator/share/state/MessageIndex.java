@@ -4,10 +4,14 @@ import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayDeque;
+import java.util.Collection;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -23,62 +27,54 @@ import org.jspecify.annotations.Nullable;
 final class MessageIndex {
 
     // The maps have no empty values. A message is in the collections for its current status only.
-    final NavigableMap<PartitionKey, MessageMap> deliverable = new TreeMap<>();
-    /** The messages that would be {@link #deliverable}, but must be delivered alone. */
-    final NavigableMap<PartitionKey, MessageMap> lastAttempts = new TreeMap<>();
 
-    final NavigableMap<PartitionKey, NavigableSet<TrackedMessage>> failedBySource = new TreeMap<>();
-    final NavigableMap<Long, NavigableSet<TrackedMessage>> writingByNumber = new TreeMap<>();
+    final NavigableMap<PartitionKey, NavigableSet<MessageRange>> failedBySource = new TreeMap<>();
+    final NavigableMap<Long, NavigableSet<MessageRange>> writingByNumber = new TreeMap<>();
 
     final MessageTimers timers = new MessageTimers();
 
     boolean deadLettersFailing;
     int redrivenCount;
 
-    /** Null unless the group has priorities or fairness keys. */
-    final @Nullable FlowIndex flows;
+    int delayedCount;
 
-    /** By offset. There is at most one lease per offset, because a settlement names a message by its offset. */
+    final FlowIndex flows;
+
+    /** By each offset. There is at most one lease per offset, because a settlement names a message by its offset. */
     private final Map<PartitionKey, MessageMap> leases = new TreeMap<>();
 
     /** The number of messages in {@link #leases}. */
     private int leaseCount;
 
-    private final Map<String, Integer> leasesByMember = new HashMap<>();
+    private final Map<String, Set<MessageRange>> leasesByMember = new HashMap<>();
     private final Map<String, Integer> lastAttemptsByMember = new HashMap<>();
 
     /** The unfinished messages of each key hash, by sequence. Empty without key ordering. */
-    private final Map<Long, ArrayDeque<TrackedMessage>> byKey = new HashMap<>();
+    private final Map<Long, ArrayDeque<MessageRange>> byKey = new HashMap<>();
 
     private final ShareSettings settings;
 
     MessageIndex(ShareSettings settings) {
         this.settings = settings;
-        this.flows = settings.classification().isEmpty() ? null : new FlowIndex(settings);
+        this.flows = new FlowIndex(settings);
     }
 
-    Stream<TrackedMessage> leased() {
-        return leases.values().stream().flatMap(MessageMap::stream);
+    Stream<MessageRange> leased() {
+        return leasesByMember.values().stream().flatMap(Set::stream).sorted();
+    }
+
+    /** Returns a member's leases, oldest first. */
+    Collection<MessageRange> leasedBy(String memberId) {
+        return leasesByMember.getOrDefault(memberId, Set.of());
     }
 
     int leaseCount() {
         return leaseCount;
     }
 
-    int deliverableCount() {
-        return Stream.concat(deliverable.values().stream(), lastAttempts.values().stream())
-                .mapToInt(MessageMap::size)
-                .sum();
-    }
-
-    int deliverableCount(PartitionKey partition) {
-        MessageMap messages = deliverable.get(partition);
-        return messages == null ? 0 : messages.size();
-    }
-
     /** Returns 0 without key order. */
     int countWithKey(long keyHash) {
-        ArrayDeque<TrackedMessage> sameKey = byKey.get(keyHash);
+        ArrayDeque<MessageRange> sameKey = byKey.get(keyHash);
         return sameKey == null ? 0 : sameKey.size();
     }
 
@@ -95,14 +91,14 @@ final class MessageIndex {
         return leased == null ? 0 : leased.size();
     }
 
-    @Nullable TrackedMessage leasedAt(PartitionKey partition, long offset) {
-        MessageMap leased = leases.get(partition);
-        return leased == null ? null : leased.get(offset);
+    /** Returns the leases of a partition, under each of their offsets. */
+    MessageMap leasesOf(PartitionKey partition) {
+        return Objects.requireNonNullElseGet(leases.get(partition), MessageMap::new);
     }
 
     /** Returns the oldest unfinished message with the same key. Without key ordering, that is the message itself. */
-    TrackedMessage oldestWithKeyOf(TrackedMessage message) {
-        ArrayDeque<TrackedMessage> sameKey = withKeyOf(message);
+    MessageRange oldestWithKeyOf(MessageRange message) {
+        ArrayDeque<MessageRange> sameKey = withKeyOf(message);
         return sameKey == null ? message : sameKey.getFirst();
     }
 
@@ -114,13 +110,11 @@ final class MessageIndex {
     }
 
     /** Adds a message with a higher sequence than all others. */
-    void add(TrackedMessage message, long nowMillis) {
+    void add(MessageRange message, long nowMillis) {
         message.dueMillis = Long.MAX_VALUE; // it may have been scheduled in an earlier index
-        message.stock = null;
+
         redrivenCount += message.stored.getDeadLetterTopicId() == 0 ? 0 : 1;
-        if (flows != null) {
-            flows.add(message);
-        }
+        flows.add(message);
         if (settings.keyOrdered() && message.stored.getKeyHash() != 0) {
             byKey.computeIfAbsent(message.stored.getKeyHash(), key -> new ArrayDeque<>(1))
                     .addLast(message);
@@ -128,7 +122,21 @@ final class MessageIndex {
         link(message, nowMillis);
     }
 
-    void transition(TrackedMessage message, StoredDelivery delivery, long nowMillis) {
+    /** Replaces a range with its parts, which keep its times. */
+    void replace(MessageRange range, List<MessageRange> parts, long nowMillis) {
+        long dueMillis = range.dueMillis;
+        unlink(range);
+        for (MessageRange part : parts) {
+            part.dueMillis = Long.MAX_VALUE; // It is not scheduled yet.
+            part.readAhead = range.readAhead;
+            link(part, nowMillis);
+            part.retryAtMillis = range.retryAtMillis;
+            part.leasedAtMillis = range.leasedAtMillis;
+            timers.schedule(part, dueMillis);
+        }
+    }
+
+    void transition(MessageRange message, StoredDelivery delivery, long nowMillis) {
         unlink(message);
         message.delivery = delivery;
         link(message, nowMillis);
@@ -137,12 +145,10 @@ final class MessageIndex {
         }
     }
 
-    private void forget(TrackedMessage message, long nowMillis) {
+    private void forget(MessageRange message, long nowMillis) {
         redrivenCount -= message.stored.getDeadLetterTopicId() == 0 ? 0 : 1;
-        if (flows != null) {
-            flows.remove(message);
-        }
-        ArrayDeque<TrackedMessage> sameKey = withKeyOf(message);
+        flows.remove(message);
+        ArrayDeque<MessageRange> sameKey = withKeyOf(message);
         if (sameKey != null) {
             sameKey.remove(message);
             if (sameKey.isEmpty()) {
@@ -153,25 +159,27 @@ final class MessageIndex {
         }
     }
 
-    private void link(TrackedMessage message, long nowMillis) {
+    private void link(MessageRange message, long nowMillis) {
         long expiryMillis = settings.ttlMillis() == 0
                 ? Long.MAX_VALUE
                 : Math.min(message.stored.getTimestampMillis(), Long.MAX_VALUE / 2) + settings.ttlMillis();
         switch (message.status()) {
             case AVAILABLE -> {
-                ArrayDeque<TrackedMessage> sameKey = withKeyOf(message);
+                ArrayDeque<MessageRange> sameKey = withKeyOf(message);
                 if (sameKey == null || sameKey.getFirst().equals(message)) {
                     setDeliverable(message, true);
                 }
                 timers.schedule(message, expiryMillis);
             }
             case LEASED -> {
-                insert(leases, message.stored.getOffset(), message);
-                countLease(message, 1);
+                addLease(message);
+                message.leasedAtMillis = nowMillis;
                 // The log has the lease's duration and not its end, because the clocks of coordinators differ.
                 timers.schedule(message, nowMillis + message.delivery.getLeaseMillis());
             }
             case DELAYED -> {
+                delayedCount += message.size();
+
                 // The stored time is too late if the clock has been set back since.
                 int delayMillis = message.delivery.getLeaseMillis();
                 message.retryAtMillis = Math.min(
@@ -185,72 +193,73 @@ final class MessageIndex {
         }
     }
 
-    private void unlink(TrackedMessage message) {
+    private void unlink(MessageRange message) {
         timers.schedule(message, Long.MAX_VALUE);
         switch (message.status()) {
             case AVAILABLE -> setDeliverable(message, false);
-            case LEASED -> {
-                delete(leases, message.stored.getOffset(), message);
-                countLease(message, -1);
-            }
+            case LEASED -> removeLease(message);
+            case DELAYED -> delayedCount -= message.size();
             case FAILED -> remove(failedBySource, message.source(), message);
             case WRITING -> remove(writingByNumber, message.delivery.getWriteNumber(), message);
             default -> {}
         }
     }
 
-    private void setDeliverable(TrackedMessage message, boolean isDeliverable) {
-        boolean isLast = settings.isIsolated(message.delivery.getCount() + 1);
-        if (isDeliverable) {
-            insert(isLast ? lastAttempts : deliverable, message.sequence(), message);
-        } else {
-            delete(isLast ? lastAttempts : deliverable, message.sequence(), message);
+    private void setDeliverable(MessageRange message, boolean isDeliverable) {
+        if (isDeliverable && message.delivery.getCount() > 0) {
+            flows.onRetryDue(message);
         }
-        if (flows != null && isLast) {
-            flows.setLastAttempt(message, isDeliverable);
-        } else if (flows != null) {
+        if (settings.isIsolated(message.delivery, 1)) {
+            flows.setIsolated(message, isDeliverable);
+        } else {
             flows.setDeliverable(message, isDeliverable);
         }
     }
 
-    private void countLease(TrackedMessage message, int change) {
-        leaseCount += change;
-        if (flows != null) {
-            flows.countLease(message, change);
+    private void addLease(MessageRange range) {
+        MessageMap byOffset = leases.computeIfAbsent(range.partition(), absent -> new MessageMap());
+        for (int i = 0; i < range.size(); i++) {
+            byOffset.put(range.messages.get(i).getOffset(), range);
         }
-        String memberId = message.delivery.getMemberId();
-        leasesByMember.merge(memberId, change, (old, added) -> old + added == 0 ? null : old + added);
-        if (settings.isIsolated(message.delivery.getCount())) {
-            lastAttemptsByMember.merge(memberId, change, (old, added) -> old + added == 0 ? null : old + added);
+        leasesByMember
+                .computeIfAbsent(range.delivery.getMemberId(), absent -> new LinkedHashSet<>())
+                .add(range);
+        countLease(range, 1);
+    }
+
+    private void removeLease(MessageRange range) {
+        MessageMap byOffset = leasesOf(range.partition());
+        for (int i = 0; i < range.size(); i++) {
+            byOffset.delete(range.messages.get(i).getOffset());
+        }
+        if (byOffset.isEmpty()) {
+            leases.remove(range.partition());
+        }
+        remove(leasesByMember, range.delivery.getMemberId(), range);
+        countLease(range, -1);
+    }
+
+    private void countLease(MessageRange range, int sign) {
+        leaseCount += sign * range.size();
+        flows.countLease(range, sign);
+        if (settings.isIsolated(range.delivery, 0)) {
+            lastAttemptsByMember.merge(
+                    range.delivery.getMemberId(), sign, (old, added) -> old + added == 0 ? null : old + added);
         }
     }
 
-    private static <K> void put(Map<K, NavigableSet<TrackedMessage>> sets, K key, TrackedMessage message) {
+    private static <K> void put(Map<K, NavigableSet<MessageRange>> sets, K key, MessageRange message) {
         sets.computeIfAbsent(key, absent -> new TreeSet<>()).add(message);
     }
 
-    private static <K> void remove(Map<K, NavigableSet<TrackedMessage>> sets, K key, TrackedMessage message) {
-        NavigableSet<TrackedMessage> set = sets.get(key);
+    private static <K> void remove(Map<K, ? extends Set<MessageRange>> sets, K key, MessageRange message) {
+        Set<MessageRange> set = sets.get(key);
         if (set != null && set.remove(message) && set.isEmpty()) {
             sets.remove(key);
         }
     }
 
-    private @Nullable ArrayDeque<TrackedMessage> withKeyOf(TrackedMessage message) {
+    private @Nullable ArrayDeque<MessageRange> withKeyOf(MessageRange message) {
         return byKey.isEmpty() ? null : byKey.get(message.stored.getKeyHash());
-    }
-
-    private static void insert(Map<PartitionKey, MessageMap> maps, long key, TrackedMessage message) {
-        maps.computeIfAbsent(message.partition(), absent -> new MessageMap()).put(key, message);
-    }
-
-    private static void delete(Map<PartitionKey, MessageMap> maps, long key, TrackedMessage message) {
-        MessageMap map = maps.get(message.partition());
-        if (map != null) {
-            map.delete(key);
-            if (map.isEmpty()) {
-                maps.remove(message.partition());
-            }
-        }
     }
 }

@@ -6,6 +6,7 @@ import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.coordinator.share.lane.Lane;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.ShareMessage;
 import io.millrace.protocol.v1.ShareMessage.State;
@@ -46,14 +47,20 @@ final class MessageInspector {
                 .setDiscards(!state.settings.deadLetters())
                 .setDeadLettered(cursor.getDeadLettered())
                 .setRedrive(redrive);
-        if (state.lanes.chunksOf(partition).anyMatch(chunk -> chunk.offsets.contains(offset))) {
-            trace.getMessageBuilder()
-                    .setGroup(state.name)
-                    .setPartition(partition.partition())
-                    .setOffset(offset)
-                    .setState(State.AVAILABLE);
-        }
-        state.messages.stream()
+        state.lanes
+                .chunksOf(partition)
+                .filter(chunk -> chunk.offsets.contains(offset))
+                .forEach(chunk -> {
+                    boolean isRetrying = chunk.header.hasDelivery() && chunk.header.getRetryAtMillis() > Lane.Id.DUE;
+                    trace.getMessageBuilder()
+                            .setGroup(state.name)
+                            .setPartition(partition.partition())
+                            .setOffset(offset)
+                            .setDeliveryCount(chunk.header.getDelivery().getCount())
+                            .setDeadlineMillis(isRetrying ? chunk.header.getRetryAtMillis() : 0)
+                            .setState(isRetrying ? State.RETRYING : State.AVAILABLE);
+                });
+        state.messages()
                 .filter(message -> message.stored.getOffset() == offset
                         && message.partition().equals(partition))
                 .findFirst()
@@ -64,24 +71,24 @@ final class MessageInspector {
     /** Lists the blocked messages last, because one failing key can have thousands of them. */
     ShareReply list(ShareCommand.ListMessages query) {
         int limit = query.getLimit();
-        List<TrackedMessage> active = new ArrayList<>();
-        List<TrackedMessage> blocked = new ArrayList<>();
-        for (TrackedMessage message : state.messages) {
+        List<MessageRange> active = new ArrayList<>();
+        List<MessageRange> blocked = new ArrayList<>();
+        for (MessageRange message : state.messages().toList()) {
             State stage = stageOf(message);
-            List<TrackedMessage> list = stage == State.BLOCKED ? blocked : active;
+            List<MessageRange> list = stage == State.BLOCKED ? blocked : active;
             if (stage != State.AVAILABLE && list.size() <= limit) {
                 list.add(message);
             }
         }
         active.addAll(blocked);
         var listed = ShareReply.MessagesListed.newBuilder().setTruncated(active.size() > limit);
-        for (TrackedMessage message : active.subList(0, Math.min(limit, active.size()))) {
+        for (MessageRange message : active.subList(0, Math.min(limit, active.size()))) {
             listed.addMessagesBuilder().setTopicId(message.stored.getTopicId()).setMessage(describe(message));
         }
         return reply().setMessagesListed(listed).build();
     }
 
-    private State stageOf(TrackedMessage message) {
+    private State stageOf(MessageRange message) {
         return switch (message.status()) {
             case LEASED -> State.LEASED;
             case DELAYED -> State.RETRYING;
@@ -90,8 +97,8 @@ final class MessageInspector {
         };
     }
 
-    private ShareMessage.Builder describe(TrackedMessage message) {
-        TrackedMessage oldest = state.index().oldestWithKeyOf(message); // building the index also sets dueMillis
+    private ShareMessage.Builder describe(MessageRange message) {
+        MessageRange oldest = state.index().oldestWithKeyOf(message); // building the index also sets dueMillis
         State stage = stageOf(message);
         ShareMessage.Builder described = ShareMessage.newBuilder()
                 .setGroup(state.name)

@@ -6,6 +6,7 @@ import io.millrace.coordinator.format.StoredShareMessages;
 import io.millrace.coordinator.share.lane.Lane;
 import io.millrace.coordinator.share.lane.LaneTable;
 import io.millrace.protocol.PartitionKey;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -24,49 +25,54 @@ import org.jspecify.annotations.Nullable;
 final class MessageIntake {
     private static final List<Kind> STAGES = List.of(Kind.LEVEL, Kind.FLOW, Kind.KEY);
 
-    final ShareWindow window;
+    private final MemoryBudget budget;
 
     private final ShareGroupState state;
     private final long nowMillis;
     private final StoredShareMessages.Builder tracked = StoredShareMessages.newBuilder();
     private final LaneTable.Appender lanes;
+    /** The latest tracked messages, which become one range. */
+    private final List<StoredShareMessage> range = new ArrayList<>();
+
     private long sequence;
     private int redriven;
 
     MessageIntake(ShareGroupState state, ShareContext context) {
         this.state = state;
         this.nowMillis = context.nowMillis;
-        this.window = new ShareWindow(state, context);
-        this.lanes = state.lanes.new Appender();
+        this.budget = new MemoryBudget(state, context);
+        this.lanes = state.lanes.new Appender(nowMillis, context.retryLanesEnabled);
         this.sequence = state.lastSequence();
     }
 
     /**
      * Places a message, or returns false if the group has no memory for it.
      *
-     * @param source the lane that the message leaves, or null for a cursor
+     * @param source the part of a lane that the message leaves, or null for a cursor
      */
-    boolean add(StoredShareMessage found, @Nullable Lane source) {
+    boolean add(StoredShareMessage found, Lane.@Nullable Chunk source) {
         StoredShareMessage message = complete(found, source);
         boolean keyOrdered = state.settings.keyOrdered();
-        if (message.getDeadLetterTopicId() != 0 || (!keyOrdered && state.index().flows == null)) {
-            return track(message);
-        }
-        PartitionKey partition = new PartitionKey(message.getTopicId(), message.getPartition());
-        for (int i = source == null ? 0 : STAGES.indexOf(source.id.kind()) + 1; i < STAGES.size(); i++) {
+        int firstStage = source == null ? 0 : STAGES.indexOf(source.lane.id.kind()) + 1;
+        int endStage = keyOrdered ? STAGES.size() : state.settings.classifies() ? STAGES.indexOf(Kind.KEY) : 0;
+        for (int i = firstStage; i < endStage && message.getDeadLetterTopicId() == 0; i++) {
+            endRange();
+            PartitionKey partition = new PartitionKey(message.getTopicId(), message.getPartition());
             Kind kind = STAGES.get(i);
             Lane holder = keyOrdered ? state.lanes.holding(partition, kind, message.getKeyHash()) : null;
+            // Due retries have their own lane, so that they do not wait for the whole backlog of their flow.
+            long retryAtMillis = kind == Kind.FLOW && message.hasDelivery() ? Lane.Id.DUE : 0;
             Lane.Id id = holder != null
                     ? holder.id
-                    : new Lane.Id(kind, message.getLevel(), message.getFairnessKey(), message.getKeyHash());
+                    : new Lane.Id(
+                            kind, message.getLevel(), message.getFairnessKey(), message.getKeyHash(), retryAtMillis);
             if (holder != null
-                    || (window.isInUse(kind) && state.lanes.find(partition, id) != null)
-                    || window.overflows(partition, id)) {
-                if (source == null ? window.cursorsMayFillLanes() : window.free() > 0) {
+                    || (budget.isInUse(kind) && state.lanes.find(partition, id) != null)
+                    || budget.overflows(partition, id)) {
+                if (source == null ? budget.cursorsMayFillLanes() : budget.allows(MemoryBudget.Use.DELIVERY)) {
                     lanes.add(partition, id, message, keyOrdered);
                     return true;
-                } else if (holder != null
-                        || (source == null && !state.lanes.of(partition).isEmpty())) {
+                } else if (holder != null || (source == null && state.lanes.hasReadable(partition, nowMillis))) {
                     return false;
                 }
             }
@@ -74,35 +80,69 @@ final class MessageIntake {
         return track(message);
     }
 
-    private StoredShareMessage complete(StoredShareMessage found, @Nullable Lane source) {
+    private StoredShareMessage complete(StoredShareMessage found, Lane.@Nullable Chunk source) {
         // A redrive restarts the time to live, or the message would fail again at once. A producer's timestamp in the
         // future does not extend it.
         boolean startsNow = found.getDeadLetterTopicId() != 0 || found.getTimestampMillis() < 0;
         var message = found.toBuilder()
                 .setSequence(sequence + 1)
                 .setTimestampMillis(startsNow ? nowMillis : Math.min(nowMillis, found.getTimestampMillis()));
-        if (source != null && source.id.kind() != Kind.KEY) {
-            message.setLevel(source.id.level());
-        }
-        if (source != null && source.id.kind() == Kind.FLOW) {
-            message.setFairnessKey(source.id.fairnessKey());
+        if (source != null) {
+            Lane.Id lane = source.lane.id;
+            if (lane.kind() != Kind.KEY) {
+                message.setLevel(lane.level());
+            }
+            if (lane.kind() == Kind.FLOW) {
+                message.setFairnessKey(lane.fairnessKey());
+            }
+            if (source.header.hasDelivery()) {
+                message.setDelivery(source.header.getDelivery());
+            }
         }
         return message.build();
     }
 
     private boolean track(StoredShareMessage message) {
-        if (window.capacity() <= 0) {
+        if (!range.isEmpty() && !continuesRange(message)) {
+            endRange();
+        }
+        if (isFull()) {
             return false;
         }
         sequence++;
         redriven += message.getDeadLetterTopicId() == 0 ? 0 : 1;
-        state.applyMessage(message);
+        range.add(message);
         tracked.addMessages(message);
         return true;
     }
 
+    private boolean continuesRange(StoredShareMessage message) {
+        StoredShareMessage first = range.get(0);
+        return range.size() < MessageRange.SIZE_MAX
+                && !state.settings.keyOrdered()
+                && state.settings.ttlMillis() == 0
+                && message.getDeadLetterTopicId() == 0
+                && message.getPartition() == first.getPartition()
+                && message.getLevel() == first.getLevel()
+                && message.getFairnessKey().equals(first.getFairnessKey())
+                && message.getDelivery().equals(first.getDelivery());
+    }
+
+    private void endRange() {
+        if (!range.isEmpty()) {
+            state.add(new MessageRange(range, range.get(0).getDelivery()));
+            range.clear();
+        }
+    }
+
+    /** Returns whether no further message can be tracked. */
+    boolean isFull() {
+        return budget.capacity() <= range.size();
+    }
+
     /** Must precede any other change of the state. */
     void finish() {
+        endRange();
         if (tracked.getMessagesCount() > 0) {
             state.log(ShareGroupState.newRecord().setMessages(tracked).build());
         }

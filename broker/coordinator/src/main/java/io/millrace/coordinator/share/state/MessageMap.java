@@ -10,16 +10,16 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracked messages, sorted by a key such as their sequence or offset. Messages mostly come and go in runs of consecutive
+ * Ranges, sorted by a key such as a sequence or an offset. They mostly come and go in runs of consecutive
  * keys, so the tree holds pages of adjacent keys, and a run needs one lookup per page. Not thread-safe.
  */
-final class MessageMap extends AbstractCollection<TrackedMessage> {
+final class MessageMap extends AbstractCollection<MessageRange> {
     /** Small, because a message without neighbors takes a whole page. */
     private static final int PAGE_KEYS = 16;
 
     private static final class Page {
         final long number;
-        final @Nullable TrackedMessage[] slots = new TrackedMessage[PAGE_KEYS];
+        final @Nullable MessageRange[] slots = new MessageRange[PAGE_KEYS];
 
         /** One bit for each slot in use. Invariant: not 0 for a page in the tree. */
         int used;
@@ -28,7 +28,7 @@ final class MessageMap extends AbstractCollection<TrackedMessage> {
             this.number = number;
         }
 
-        TrackedMessage at(int slot) {
+        MessageRange at(int slot) {
             return Objects.requireNonNull(slots[slot]);
         }
     }
@@ -40,13 +40,13 @@ final class MessageMap extends AbstractCollection<TrackedMessage> {
 
     private int size;
 
-    @Nullable TrackedMessage get(long key) {
+    @Nullable MessageRange get(long key) {
         Page page = pageOf(key);
         return page == null ? null : page.slots[slotOf(key)];
     }
 
     /** Adds or replaces a message. */
-    void put(long key, TrackedMessage message) {
+    void put(long key, MessageRange message) {
         Page page = pageOf(key);
         if (page == null) {
             page = new Page(Math.floorDiv(key, PAGE_KEYS));
@@ -87,13 +87,13 @@ final class MessageMap extends AbstractCollection<TrackedMessage> {
     }
 
     /** Returns the message with the lowest key. The map must not be empty. */
-    TrackedMessage first() {
+    MessageRange first() {
         Page page = pages.firstEntry().getValue();
         return page.at(Integer.numberOfTrailingZeros(page.used));
     }
 
     /** Returns the message with the highest key. The map must not be empty. */
-    TrackedMessage last() {
+    MessageRange last() {
         Page page = pages.lastEntry().getValue();
         return page.at(Integer.SIZE - 1 - Integer.numberOfLeadingZeros(page.used));
     }
@@ -105,7 +105,7 @@ final class MessageMap extends AbstractCollection<TrackedMessage> {
 
     /** Iterates in the order of the keys. The map must not change meanwhile. */
     @Override
-    public Iterator<TrackedMessage> iterator() {
+    public Iterator<MessageRange> iterator() {
         Iterator<Page> rest = pages.values().iterator();
         return new Iterator<>() {
             private @Nullable Page page;
@@ -117,7 +117,7 @@ final class MessageMap extends AbstractCollection<TrackedMessage> {
             }
 
             @Override
-            public TrackedMessage next() {
+            public MessageRange next() {
                 if (page == null || unvisited == 0) {
                     page = rest.next();
                     unvisited = page.used;
@@ -130,7 +130,7 @@ final class MessageMap extends AbstractCollection<TrackedMessage> {
     }
 
     @Override
-    public Spliterator<TrackedMessage> spliterator() {
+    public Spliterator<MessageRange> spliterator() {
         return Spliterators.spliterator(this, Spliterator.ORDERED);
     }
 }

@@ -11,10 +11,10 @@ import java.util.TreeMap;
  */
 final class MessageTimers {
     /** The end of each list, by due time. */
-    private final NavigableMap<Long, TrackedMessage> newest = new TreeMap<>();
+    private final NavigableMap<Long, MessageRange> newest = new TreeMap<>();
 
     /** Replaces the due time of a message. {@link Long#MAX_VALUE} means none. */
-    void schedule(TrackedMessage message, long dueMillis) {
+    void schedule(MessageRange message, long dueMillis) {
         if (message.dueMillis != Long.MAX_VALUE) {
             unlink(message);
         }
@@ -26,7 +26,7 @@ final class MessageTimers {
         }
     }
 
-    private void unlink(TrackedMessage message) {
+    private void unlink(MessageRange message) {
         if (message.older != null) {
             message.older.newer = message.newer;
         }
@@ -44,18 +44,20 @@ final class MessageTimers {
     }
 
     /** Returns messages that are due, by due time and then in the order of scheduling. */
-    List<TrackedMessage> due(long nowMillis, int countMax) {
-        List<TrackedMessage> due = new ArrayList<>();
-        for (TrackedMessage end : newest.values()) {
-            if (end.dueMillis > nowMillis || due.size() == countMax) {
+    List<MessageRange> due(long nowMillis, int countMax) {
+        List<MessageRange> due = new ArrayList<>();
+        int count = 0;
+        for (MessageRange end : newest.values()) {
+            if (end.dueMillis > nowMillis || count >= countMax) {
                 break;
             }
-            TrackedMessage oldest = end;
+            MessageRange oldest = end;
             while (oldest.older != null) {
                 oldest = oldest.older;
             }
-            for (TrackedMessage next = oldest; next != null && due.size() < countMax; next = next.newer) {
+            for (MessageRange next = oldest; next != null && count < countMax; next = next.newer) {
                 due.add(next);
+                count += next.size();
             }
         }
         return due;

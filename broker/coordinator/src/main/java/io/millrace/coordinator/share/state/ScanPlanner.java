@@ -70,6 +70,8 @@ final class ScanPlanner {
 
     /** The cursors whose last scan found the end of the partition. */
     private final Set<PartitionKey> idle = new HashSet<>();
+    /** The cursors whose next message belongs in a lane that has no memory. Another scan would end in the same way. */
+    private final Set<PartitionKey> awaitsLane = new HashSet<>();
 
     ScanPlanner(ShareGroupState state, ShareContext context, LanePlanner lanes) {
         this.lanes = lanes;
@@ -250,8 +252,8 @@ final class ScanPlanner {
         } else if (remembered >= ShareLimits.SINGLE_REDRIVES_MAX) {
             return rejected(new RequestError.PolicyViolation("the group has redriven " + remembered
                     + " dead letters individually, which is the limit; redrive or purge all remaining ones"));
-        } else if (new ShareWindow(state, context).capacity() < 1) {
-            return rejected(new RequestError.PolicyViolation("the group has " + state.messages.size()
+        } else if (new MemoryBudget(state, context).capacity() < 1) {
+            return rejected(new RequestError.PolicyViolation("the group has " + state.trackedCount()
                     + " unfinished messages, which is its limit; let it consume some, and retry"));
         }
         track(List.of(letter), offset + 1);
@@ -275,11 +277,14 @@ final class ScanPlanner {
     /** Starts the scans that are needed. The lookup of a start offset tracks nothing, so a full group does it too. */
     void startScans() {
         long inFlightMax = inFlight.size() + context.scans.available(state.owner());
-        ShareWindow window = new ShareWindow(state, context);
-        int stock = window.partitionStock();
+        MemoryBudget budget = new MemoryBudget(state, context);
+        int readAhead = budget.partitionReadAhead();
         // A nearly full group would read a whole batch for each message that it finishes.
-        boolean hasCapacity = window.capacity() * 2 >= context.limits.groupTrackedMin()
+        boolean hasCapacity = budget.capacity() * 2 >= context.limits.groupTrackedMin()
                 && state.index().deadLetterBacklog() < context.limits.inFlightMax() / 4;
+        awaitsLane.removeIf(key -> budget.cursorsMayFillLanes()
+                || state.lanes.of(key).isEmpty()
+                || state.lanes.hasReadable(key, context.nowMillis));
         for (PartitionKey key : state.lanes.partitions()) {
             // A restore adds the lanes before their cursor.
             StoredCursor cursor = state.cursors.get(key);
@@ -289,7 +294,7 @@ final class ScanPlanner {
                     && isWanted(key)
                     && inFlight.size() < inFlightMax
                     && context.scansInFlight < SCANS_MAX) {
-                lanes.plan(key, window, !hasDemand(key)).ifPresent(this::start);
+                lanes.plan(key, budget, !hasDemand(key)).ifPresent(this::start);
             }
         }
         state.cursors.forEach((key, cursor) -> {
@@ -297,11 +302,11 @@ final class ScanPlanner {
                     && cursor.getPosition() != ShareEffect.UNDECIDED
                     && inFlight.size() < inFlightMax
                     && context.scansInFlight < SCANS_MAX
-                    && (cursor.getPosition() < 0 || (hasCapacity && needsMessages(key, cursor, window)))) {
+                    && (cursor.getPosition() < 0 || (hasCapacity && needsMessages(key, cursor, budget)))) {
                 boolean isRedrive = key.partition() == REDRIVE_PARTITION;
                 int wanted = isRedrive || !state.settings.filter().isEmpty()
-                        ? 2 * stock
-                        : Math.min(2 * stock, window.capacity());
+                        ? 2 * readAhead
+                        : Math.min(2 * readAhead, budget.capacity());
                 boolean wasIdle = idle.remove(key);
                 boolean isLongPoll = context.scansInFlight < UNLIMITED_SCANS_MAX || wasIdle;
                 ShareEffect.Scan scan = new ShareEffect.Scan(
@@ -337,20 +342,20 @@ final class ScanPlanner {
                 : ShareGroupState.keyOf(cursor);
     }
 
-    private boolean needsMessages(PartitionKey key, StoredCursor cursor, ShareWindow window) {
+    private boolean needsMessages(PartitionKey key, StoredCursor cursor, MemoryBudget budget) {
         MessageIndex index = state.index();
         if (key.partition() == REDRIVE_PARTITION) {
-            // The stocks of many flows must not keep a redrive waiting.
+            // The read-ahead of many flows must not keep a redrive waiting.
             return cursor.getPosition() < cursor.getEndOffset()
-                    && (index.flows == null
-                            ? index.deliverableCount() < 3 * context.limits.readAhead()
+                    && (!state.settings.classifies()
+                            ? index.flows.deliverableCount() < 3 * context.limits.readAhead()
                             : index.redrivenCount < context.limits.readAhead());
         }
-        boolean isLow = index.deliverableCount(key) < window.partitionStock();
+        boolean isLow = index.flows.deliverableCount(key) < budget.partitionReadAhead();
         return isWanted(key)
-                && (window.cursorsMayFillLanes()
-                        ? isLow || (index.flows != null && hasDemand(key))
-                        : isLow && state.lanes.of(key).isEmpty());
+                && (budget.cursorsMayFillLanes()
+                        ? isLow || (state.settings.classifies() && hasDemand(key))
+                        : isLow && !state.lanes.hasReadable(key, context.nowMillis) && !awaitsLane.contains(key));
     }
 
     private boolean isWanted(PartitionKey key) {
@@ -412,6 +417,11 @@ final class ScanPlanner {
                                 .filter(it -> !redriven.contains(it.getDeadLetterOffset()))
                                 .toList(),
                 isRedrive ? Math.min(result.nextOffset(), cursor.getEndOffset()) : result.nextOffset());
+        if (next == cursor.getPosition()
+                && !result.messages().isEmpty()
+                && !state.lanes.of(key).isEmpty()) {
+            awaitsLane.add(key);
+        }
         if (next > cursor.getPosition()) {
             state.write(pruned(cursor.toBuilder().setPosition(next)));
         }
@@ -445,13 +455,12 @@ final class ScanPlanner {
         if (logStartOffset > logStarts.getOrDefault(partition, 0L)) {
             logStarts.put(partition, logStartOffset);
             lanes.dropBelow(partition, logStartOffset);
+            List<MessageRange> waiting = state.ranges.stream()
+                    .filter(range -> range.status() == Status.AVAILABLE || range.status() == Status.DELAYED)
+                    .filter(range -> range.location().payloadPartition().equals(partition))
+                    .toList();
             state.finish(
-                    state.messages.stream()
-                            .filter(message ->
-                                    message.status() == Status.AVAILABLE || message.status() == Status.DELAYED)
-                            .filter(message -> message.location().payloadOffset() < logStartOffset
-                                    && message.location().payloadPartition().equals(partition))
-                            .toList(),
+                    state.select(waiting, message -> MessageLocation.of(message).payloadOffset() < logStartOffset),
                     Outcome.LOST);
         }
     }

@@ -33,8 +33,8 @@ import java.util.stream.Collectors;
  * The export and import of the state of one coordinator's groups, in pages. {@code backup.proto} describes how they are
  * combined. Not thread-safe.
  *
- * <p>Messages move between lanes and into the window, so pages of the live state could miss or repeat them. A group
- * with several pages is therefore exported from a snapshot, which exists only in memory.
+ * <p>Messages move between lanes and into the tracked ranges, so pages of the live state could miss or repeat them. A
+ * group with several pages is therefore exported from a snapshot, which exists only in memory.
  */
 public final class ShareBackups {
     /** The limit of a page, which also applies to lane chunks. */
@@ -46,8 +46,7 @@ public final class ShareBackups {
     private static final int SNAPSHOTS_MAX = 2;
     private static final long SNAPSHOT_MILLIS = 300_000;
 
-    private record Snapshot(
-            String group, long untilMillis, List<StoredLaneChunk> lanes, List<TrackedMessage> messages) {}
+    private record Snapshot(String group, long untilMillis, List<StoredLaneChunk> lanes, List<MessageRange> messages) {}
 
     private final ShareContext context;
     private final int brokerId;
@@ -67,14 +66,16 @@ public final class ShareBackups {
             return exportSnapshot(state.name, request.getSnapshotId(), after, page);
         } else if (after == 0
                 && request.getWithLanes()
-                && (state.lanes.laneCount() > 0 || state.messages.size() > MESSAGES_MAX)) {
+                && (state.lanes.laneCount() > 0 || state.trackedCount() > MESSAGES_MAX)) {
             return exportSnapshot(state.name, takeSnapshot(state), 0, page.addAllCursors(state.cursors.values()));
+        } else if (after == 0 && !request.getWithLanes() && context.retryLanesEnabled) {
+            return exportCopy(state); // A retry could move to a lane between two pages.
         }
         // Each unfinished message below the lanes is tracked, and stays so. The restored group scans the rest again.
         state.cursors.forEach((key, cursor) ->
                 page.addCursors(cursor.toBuilder().setPosition(state.lanes.startOffset(key, cursor.getPosition()))));
         var exported = ShareReply.Exported.newBuilder().setPageEnd(after).setGroupEnd(state.lastSequence());
-        state.messages.stream()
+        state.messages()
                 .dropWhile(message -> message.sequence() <= after)
                 .limit(MESSAGES_MAX)
                 .forEach(message -> {
@@ -88,7 +89,7 @@ public final class ShareBackups {
     static ShareReply exportCopy(ShareGroupState state) {
         Map<PartitionKey, Long> ends = new HashMap<>();
         state.cursors.forEach((key, cursor) -> ends.put(key, state.lanes.startOffset(key, cursor.getPosition())));
-        state.messages.stream()
+        state.messages()
                 .skip(MESSAGES_MAX)
                 .forEach(it -> ends.merge(it.source(), it.location().payloadOffset(), Math::min));
         // A dead letter that was redriven individually can be ahead of its cursor, where no scan would find it.
@@ -104,7 +105,7 @@ public final class ShareBackups {
             var lowered = cursor.toBuilder().setPosition(ends.getOrDefault(key, 0L));
             page.addCursors(lowered.clearRedrivenOffsets().addAllRedrivenOffsets(redriven));
         });
-        state.messages.stream()
+        state.messages()
                 .filter(it -> !isScannedAgain.test(it.source(), it.location().payloadOffset()))
                 .forEach(it -> page.addMessages(it.stored.toBuilder().setDelivery(portableDelivery(it))));
         return reply().setExported(ShareReply.Exported.newBuilder().setState(page))
@@ -115,9 +116,9 @@ public final class ShareBackups {
         if (snapshots.size() >= SNAPSHOTS_MAX) {
             snapshots.remove(snapshots.keySet().iterator().next());
         }
-        List<TrackedMessage> messages = new ArrayList<>();
-        for (TrackedMessage message : state.messages) {
-            TrackedMessage copy = new TrackedMessage(message.stored);
+        List<MessageRange> messages = new ArrayList<>();
+        for (MessageRange message : state.messages().toList()) {
+            MessageRange copy = new MessageRange(message.stored);
             copy.delivery = message.delivery;
             messages.add(copy);
         }
@@ -165,7 +166,7 @@ public final class ShareBackups {
     }
 
     /** Undoes a lease or a write in flight, because neither can end in another cluster. */
-    private static StoredDelivery.Builder portableDelivery(TrackedMessage message) {
+    private static StoredDelivery.Builder portableDelivery(MessageRange message) {
         return switch (message.status()) {
             case LEASED -> message.next(Status.AVAILABLE).setCount(message.delivery.getCount() - 1);
             case DELAYED -> message.delivery.toBuilder();
@@ -191,11 +192,11 @@ public final class ShareBackups {
                 .filter(it -> !consumed.contains(it.getTopicId()))
                 .forEach(it -> newMessages.put(MessageLocation.of(it), it));
         // A page can be repeated, and must not add its messages twice.
-        state.messages.forEach(tracked -> newMessages.remove(tracked.location()));
+        state.messages().forEach(tracked -> newMessages.remove(tracked.location()));
         Collection<StoredLaneChunk> newChunks = newChunks(state, backup, consumed);
         // The cost of a chunk is known only once it is added, and the saved group may have been just above its limit.
         boolean lanesAreFull = newChunks.size() + newMessages.size() > 0
-                && state.lanes.cost() + state.messages.size() > limits.groupTrackedMax() + 2 * limits.groupTrackedMin();
+                && state.lanes.cost() + state.trackedCount() > limits.groupTrackedMax() + 2 * limits.groupTrackedMin();
         if (newCursors.stream().anyMatch(cursor -> state.lanes
                 .chunksOf(ShareGroupState.keyOf(cursor))
                 .anyMatch(chunk -> chunk.offsets.end() > cursor.getPosition()))) {
@@ -207,11 +208,11 @@ public final class ShareBackups {
         // Each topic can have a redrive cursor in addition to those of its partitions.
         if (lanesAreFull
                 || state.cursors.size() + addedCursors > 2L * limits.partitionsMax()
-                || state.messages.size() + newMessages.size() > limits.groupTrackedMax()) {
+                || state.trackedCount() + newMessages.size() > limits.groupTrackedMax()) {
             return rejected(new RequestError.PolicyViolation("the share group would have more than "
                     + limits.partitionsMax() + " partitions or " + limits.groupTrackedMax() + " unfinished messages"));
         }
-        if (state.settings.kafkaDefaults() && consumed.isEmpty() && state.messages.isEmpty()) {
+        if (state.settings.kafkaDefaults() && consumed.isEmpty() && state.ranges.isEmpty()) {
             state.write(state.header.toBuilder()
                     .clearSettingsOnly()
                     .clearLeftByDelete()

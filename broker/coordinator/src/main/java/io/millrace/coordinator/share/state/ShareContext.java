@@ -44,6 +44,8 @@ final class ShareContext {
 
     /** Whether every broker can read lanes. */
     boolean lanesEnabled;
+    /** Whether every broker can read lanes of retries. */
+    boolean retryLanesEnabled;
 
     /** Unless it accepts writes, no message changes its status, and no effect starts. */
     ClusterRole role = ClusterRole.INITIAL;

@@ -59,6 +59,7 @@ final class ShareGroup {
     private final CircuitBreaker breaker;
     final LeaseManager leases;
     private final ScanPlanner scans;
+    private final RetryLanes retries;
     final DeadLetterPlanner deadLetters;
 
     /** What this group has added to each capacity, and must subtract when it is deleted. */
@@ -74,6 +75,8 @@ final class ShareGroup {
 
     /** As of the latest check, for the metrics. */
     BacklogReport backlog = BacklogReport.EMPTY;
+    /** As of the latest check, for health. */
+    boolean isFull;
 
     private long checkAtMillis;
 
@@ -87,6 +90,7 @@ final class ShareGroup {
         LanePlanner lanes = new LanePlanner(state, context);
         this.leases = new LeaseManager(state, context, breaker, lanes);
         this.scans = new ScanPlanner(state, context, lanes);
+        this.retries = new RetryLanes(state, context);
         this.deadLetters = new DeadLetterPlanner(state, context);
     }
 
@@ -168,7 +172,7 @@ final class ShareGroup {
         if (!command.getKafka()) {
             topicIds.forEach(scans::decideStart);
         }
-        if (!state.settings.classification().isEmpty()) {
+        if (state.settings.classifies()) {
             // A consumer with long jobs rarely asks for messages. Its next request must find the urgent ones.
             topicIds.forEach(scans::keepScanning);
         }
@@ -275,6 +279,8 @@ final class ShareGroup {
             postponedScans.forEach(scans::cancel);
             postponedScans.clear();
             backlog = isActive() ? BacklogReport.of(state, context.nowMillis) : BacklogReport.EMPTY;
+            isFull = isActive() && new MemoryBudget(state, context).isFull();
+            state.checkInvariants();
             members.values().removeIf(session -> session.untilMillis() <= context.nowMillis);
         }
     }
@@ -285,10 +291,8 @@ final class ShareGroup {
             chargeOwner();
             return;
         }
-        boolean unused = state.cursors.isEmpty()
-                && state.messages.isEmpty()
-                && state.lanes.laneCount() == 0
-                && members.isEmpty();
+        boolean unused =
+                state.cursors.isEmpty() && state.ranges.isEmpty() && state.lanes.laneCount() == 0 && members.isEmpty();
         if (unused != (state.header.getUnusedSinceMillis() != 0)) {
             state.write(state.header.toBuilder().setUnusedSinceMillis(unused ? Math.max(1, context.nowMillis) : 0));
         }
@@ -300,8 +304,9 @@ final class ShareGroup {
             state.write(state.header.toBuilder().setHasMembers(hasMembers));
         }
         deadLetters.startWrites();
+        retries.moveIfNeeded();
         // Before the scans, which depend on the capacity that this event has used or freed.
-        state.reserved = new ShareWindow(state, context).reservation();
+        state.reserved = new MemoryBudget(state, context).reservation();
         chargeOwner();
         scans.startScans();
         charge(context.scans, scans.inFlightCount());
@@ -378,11 +383,14 @@ final class ShareGroup {
                 .addAllOverridden(state.header.getOverridesMap().keySet())
                 .setSettingsOnly(state.header.getSettingsOnly())
                 .setPaused(breaker.isOpen())
+                .setMemoryFull(new MemoryBudget(state, context).isFull())
                 .setCoordinator(brokerId);
         state.cursors.keySet().stream().map(PartitionKey::topicId).distinct().forEach(described::addTopicIds);
 
         Map<String, Integer> leased = new HashMap<>();
-        state.index().leased().forEach(message -> leased.merge(message.delivery.getMemberId(), 1, Integer::sum));
+        state.index()
+                .leased()
+                .forEach(message -> leased.merge(message.delivery.getMemberId(), message.size(), Integer::sum));
         members.forEach((id, session) -> described
                 .addMembersBuilder()
                 .setHost(session.host())
@@ -393,8 +401,8 @@ final class ShareGroup {
                         .setClientId(session.clientId())
                         .setLeased(leased.getOrDefault(id, 0))));
 
-        Map<PartitionKey, List<TrackedMessage>> tracked =
-                state.messages.stream().collect(Collectors.groupingBy(TrackedMessage::partition));
+        Map<PartitionKey, List<MessageRange>> tracked =
+                state.messages().collect(Collectors.groupingBy(MessageRange::partition));
         state.cursors.forEach((key, cursor) -> {
             if (cursor.getDeadLetterTopicId() != 0) {
                 described.putRedrives(cursor.getDeadLetterTopicId(), cursor);
@@ -409,10 +417,15 @@ final class ShareGroup {
         return reply().setDescribed(described).build();
     }
 
-    private ShareGroupPartition.Builder progress(StoredCursor cursor, List<TrackedMessage> tracked) {
+    private ShareGroupPartition.Builder progress(StoredCursor cursor, List<MessageRange> tracked) {
         PartitionKey key = ShareGroupState.keyOf(cursor);
         long inLanes = state.lanes
                 .chunksOf(key)
+                .mapToLong(chunk -> chunk.offsets.count())
+                .sum();
+        long delayedInLanes = state.lanes
+                .chunksOf(key)
+                .filter(chunk -> chunk.header.hasDelivery() && chunk.lane.isDelayed(context.nowMillis))
                 .mapToLong(chunk -> chunk.offsets.count())
                 .sum();
         long startOffset = tracked.stream()
@@ -423,12 +436,12 @@ final class ShareGroup {
                 .setStartOffset(context.gaps.apply(key).skip(Math.max(0, startOffset)))
                 .setBacklog(tracked.size() + inLanes)
                 .setLeased(count(tracked, Status.LEASED))
-                .setDelayed(count(tracked, Status.DELAYED))
+                .setDelayed(count(tracked, Status.DELAYED) + delayedInLanes)
                 .setDeadLettered(cursor.getDeadLettered())
                 .setLost(cursor.getLost());
     }
 
-    private static long count(List<TrackedMessage> messages, Status status) {
+    private static long count(List<MessageRange> messages, Status status) {
         return messages.stream().filter(message -> message.status() == status).count();
     }
 }

@@ -30,12 +30,16 @@ import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.function.IntPredicate;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The replicated state of one share group. Apart from {@link MessageIntake}, only {@link #apply} changes it, during
- * replay and for new decisions alike. A checkpoint replaces all values, so it repairs the replay of a truncated log.
+ * The replicated state of one share group. Apart from {@link MessageIntake} and {@link RetryLanes}, only {@link #apply}
+ * changes it, during replay and for new decisions alike. A checkpoint replaces all values, so it repairs the replay of
+ * a truncated log.
  */
 final class ShareGroupState {
     private static final StoredDelivery FINISHED =
@@ -58,7 +62,7 @@ final class ShareGroupState {
      * The unfinished messages by sequence, which is the order of delivery within a key. A new message has a higher
      * sequence than all others. Its status changes only as {@link #mayEnter} and {@link #mayFinish} allow.
      */
-    final MessageMap messages = new MessageMap();
+    final MessageMap ranges = new MessageMap();
 
     final LaneTable lanes = new LaneTable();
 
@@ -87,6 +91,8 @@ final class ShareGroupState {
 
     /** The number of offsets in all {@link #receipts}. */
     private int receiptOffsets;
+    /** The number of messages in all {@link #ranges}. */
+    private int trackedCount;
     /** Null during replay, and after a change that requires a new index. */
     private @Nullable MessageIndex index;
 
@@ -99,7 +105,7 @@ final class ShareGroupState {
     MessageIndex index() {
         if (index == null) {
             index = new MessageIndex(settings);
-            for (TrackedMessage message : messages) {
+            for (MessageRange message : ranges) {
                 index.add(message, context.nowMillis);
             }
         }
@@ -111,7 +117,7 @@ final class ShareGroupState {
             case GROUP -> {
                 if (!record.getGroup().getOverridesMap().equals(header.getOverridesMap())) {
                     settings = ShareSettings.of(record.getGroup().getOverridesMap());
-                    index = null;
+                    discardIndex();
                 }
                 header = record.getGroup();
             }
@@ -126,7 +132,7 @@ final class ShareGroupState {
                 // Messages that were redriven from a deleted dead-letter topic stay, until a read reports them lost.
                 removeMessages(message -> message.stored.getTopicId() == id);
                 lanes.removePartitions(partition -> partition.topicId() == id);
-                index = null;
+                discardIndex();
             }
             case RESET -> applyReset(record.getReset());
             case DAMAGED -> damaged = true;
@@ -148,7 +154,21 @@ final class ShareGroupState {
 
     /** Returns the highest sequence in use, or 0. The sequences of finished messages above it are used again. */
     long lastSequence() {
-        return messages.isEmpty() ? 0 : messages.last().sequence();
+        return ranges.isEmpty() ? 0 : ranges.last().sequence() + ranges.last().size() - 1;
+    }
+
+    int trackedCount() {
+        return trackedCount;
+    }
+
+    /** Returns how many tracked messages are neither deliverable nor leased. */
+    int waitingCount() {
+        return trackedCount - index().flows.deliverableCount() - index().leaseCount();
+    }
+
+    /** Returns a range for each tracked message, in the order of sequences and for reading only. */
+    Stream<MessageRange> messages() {
+        return ranges.stream().flatMap(MessageRange::singles);
     }
 
     static PartitionKey keyOf(StoredCursor cursor) {
@@ -157,8 +177,7 @@ final class ShareGroupState {
 
     /** Returns the group's use of memory, in tracked messages. */
     int cost() {
-        FlowIndex flows = index().flows;
-        return messages.size() + lanes.cost() + (flows == null ? 0 : flows.cost());
+        return trackedCount + lanes.cost() + index().flows.cost();
     }
 
     int freeLeases(PartitionKey partition) {
@@ -166,21 +185,102 @@ final class ShareGroupState {
     }
 
     void applyMessage(StoredShareMessage stored) {
-        TrackedMessage message = new TrackedMessage(stored);
-        messages.put(message.sequence(), message);
+        add(new MessageRange(stored));
+    }
+
+    /** Adds a range. In a replay, it can replace a message with the same sequence. */
+    void add(MessageRange range) {
+        trackedCount += ranges.get(range.sequence()) == null ? range.size() : 0;
+        ranges.put(range.sequence(), range);
         if (index != null) {
-            index.add(message, context.nowMillis);
+            index.add(range, context.nowMillis);
         }
+    }
+
+    private void remove(MessageRange range) {
+        ranges.delete(range.sequence());
+        trackedCount -= range.size();
+    }
+
+    /** The new settings may need a range for each message. */
+    private void discardIndex() {
+        index = null;
+        List.copyOf(ranges).forEach(range -> split(range, position -> true));
+    }
+
+    /**
+     * Replaces a range with its parts, and returns them. The stored state does not change.
+     *
+     * @param startsPart whether a new part starts at a position in the range
+     */
+    List<MessageRange> split(MessageRange range, IntPredicate startsPart) {
+        List<MessageRange> parts = new ArrayList<>(2);
+        int from = 0;
+        for (int position = 1; position < range.size(); position++) {
+            if (startsPart.test(position)) {
+                parts.add(range.part(from, position));
+                from = position;
+            }
+        }
+        if (from == 0) {
+            return List.of(range);
+        }
+        parts.add(range.part(from, range.size()));
+        parts.forEach(part -> ranges.put(part.sequence(), part));
+        if (index != null) {
+            index.replace(range, parts, context.nowMillis);
+        }
+        return parts;
+    }
+
+    /** Splits ranges where necessary, and returns those with exactly the selected messages. */
+    List<MessageRange> select(Collection<MessageRange> candidates, Predicate<StoredShareMessage> isSelected) {
+        List<MessageRange> selected = new ArrayList<>();
+        for (MessageRange range : candidates) {
+            for (MessageRange part : split(
+                    range,
+                    at -> isSelected.test(range.messages.get(at)) != isSelected.test(range.messages.get(at - 1)))) {
+                if (isSelected.test(part.stored)) {
+                    selected.add(part);
+                }
+            }
+        }
+        return selected;
+    }
+
+    /** Compares the counters with the ranges, in linear time. */
+    void checkInvariants() {
+        int[] byStatus = new int[Status.FINISHED_VALUE + 1];
+        long nextSequence = 0;
+        for (MessageRange range : ranges) {
+            InvariantViolation.check(range.sequence() >= nextSequence, name, "ranges do not overlap");
+            nextSequence = range.sequence() + range.size();
+            byStatus[Math.min(range.delivery.getStatusValue(), Status.FINISHED_VALUE)] += range.size();
+        }
+        FlowIndex flows = index().flows;
+        int schedulable = flows.deliverableCount() + flows.isolatedCount();
+        InvariantViolation.check(
+                IntStream.of(byStatus).sum() == trackedCount
+                        && byStatus[Status.LEASED_VALUE] == index().leaseCount()
+                        && byStatus[Status.DELAYED_VALUE] == index().delayedCount,
+                name,
+                "the budget counts each tracked message once");
+        InvariantViolation.check(
+                settings.keyOrdered()
+                        ? schedulable <= byStatus[Status.AVAILABLE_VALUE]
+                        : schedulable == byStatus[Status.AVAILABLE_VALUE],
+                name,
+                "only key order keeps an available message from the scheduler");
     }
 
     /** Ignores unknown sequences, because a truncated log can start after the record that added a message. */
     private void applyTransition(StoredTransition transition) {
         StoredDelivery delivery = transition.getDelivery();
-        for (int i = 0; i < transition.getSequencesCount(); i++) {
-            long sequence = transition.getSequences(i);
-            TrackedMessage message = messages.get(sequence);
-            if (delivery.getStatus() == Status.FINISHED) {
-                messages.delete(sequence);
+        for (int i = 0; i < transition.getSequencesCount(); ) {
+            MessageRange message = ranges.get(transition.getSequences(i));
+            i += message == null ? 1 : message.size(); // A decision lists all sequences of a range together.
+            if (message != null && delivery.getStatus() == Status.FINISHED) {
+                remove(message);
             }
             if (message != null && index != null) {
                 index.transition(message, delivery, context.nowMillis);
@@ -201,16 +301,16 @@ final class ShareGroupState {
         if (removeMessages(message -> message.status() != Status.FAILED
                 && message.status() != Status.WRITING
                 && (removed.contains(message.stored.getTopicId()) || changed.containsKey(message.source())))) {
-            index = null;
+            discardIndex();
         }
         // Delivery counts start again, so an old receipt would confirm the settlement of a new lease that has expired.
         receipts.clear();
         receiptOffsets = 0;
     }
 
-    private boolean removeMessages(Predicate<TrackedMessage> condition) {
-        List<TrackedMessage> removed = messages.stream().filter(condition).toList();
-        removed.forEach(message -> messages.delete(message.sequence()));
+    private boolean removeMessages(Predicate<MessageRange> condition) {
+        List<MessageRange> removed = ranges.stream().filter(condition).toList();
+        removed.forEach(this::remove);
         return !removed.isEmpty();
     }
 
@@ -230,10 +330,10 @@ final class ShareGroupState {
         List<StoredShareRecord.Builder> records = new ArrayList<>();
         records.add(newRecord().setGroup(header));
         cursors.values().forEach(cursor -> records.add(newRecord().setCursor(cursor)));
-        for (Iterator<TrackedMessage> rest = messages.iterator(); rest.hasNext(); ) {
+        for (Iterator<MessageRange> rest = messages().iterator(); rest.hasNext(); ) {
             StoredShareMessages.Builder chunk = StoredShareMessages.newBuilder();
             while (rest.hasNext() && chunk.getMessagesCount() < MESSAGES_PER_RECORD) {
-                TrackedMessage message = rest.next();
+                MessageRange message = rest.next();
                 chunk.addMessages(message.stored.toBuilder().setDelivery(message.delivery));
             }
             records.add(newRecord().setMessages(chunk));
@@ -281,11 +381,11 @@ final class ShareGroupState {
      *
      * @param next must depend only on the delivery state, because it is called once for a run of equal states
      */
-    void transition(Collection<TrackedMessage> targets, Function<TrackedMessage, StoredDelivery.Builder> next) {
+    void transition(Collection<MessageRange> targets, Function<MessageRange, StoredDelivery.Builder> next) {
         Map<StoredDelivery, StoredTransition.Builder> byDelivery = new LinkedHashMap<>();
         StoredDelivery previous = null;
         StoredTransition.Builder run = null;
-        for (TrackedMessage message : targets) {
+        for (MessageRange message : targets) {
             if (run == null || !message.delivery.equals(previous)) {
                 previous = message.delivery;
                 run = byDelivery.computeIfAbsent(next.apply(message).build(), it -> StoredTransition.newBuilder()
@@ -293,16 +393,27 @@ final class ShareGroupState {
             }
             InvariantViolation.check(
                     mayEnter(message, run.getDelivery().getStatus()), name, "a message follows its life cycle");
-            run.addSequences(message.sequence());
+            addSequences(message, run);
+            if (run.getDelivery().getStatus() == Status.FAILED) {
+                split(message, position -> true); // Each dead letter can have another outcome.
+            }
         }
         byDelivery.values().forEach(transition -> write(newRecord().setTransition(transition)));
+    }
+
+    private void addSequences(MessageRange range, StoredTransition.Builder transition) {
+        InvariantViolation.check(
+                range.equals(ranges.get(range.sequence())), name, "a decision uses no range that was split");
+        for (int i = 0; i < range.size(); i++) {
+            transition.addSequences(range.sequence() + i);
+        }
     }
 
     /**
      * Lists the legal transitions, which {@link LeaseManager} draws. The callers take their messages from the index, so
      * only a bug can break these rules, whatever the log contains.
      */
-    private boolean mayEnter(TrackedMessage message, Status next) {
+    private boolean mayEnter(MessageRange message, Status next) {
         return switch (message.status()) {
             case AVAILABLE ->
                 next == Status.LEASED
@@ -316,7 +427,7 @@ final class ShareGroupState {
         };
     }
 
-    private static boolean mayFinish(TrackedMessage message, ShareEffect.Outcome outcome) {
+    private static boolean mayFinish(MessageRange message, ShareEffect.Outcome outcome) {
         return switch (outcome) {
             case ACKNOWLEDGED -> message.status() == Status.LEASED;
             case DISCARDED -> message.status() == Status.FAILED;
@@ -327,19 +438,25 @@ final class ShareGroupState {
     }
 
     /** Removes messages for good, and counts them. */
-    void finish(Collection<TrackedMessage> targets, ShareEffect.Outcome outcome) {
+    void finish(Collection<MessageRange> targets, ShareEffect.Outcome outcome) {
         if (targets.isEmpty()) {
             return;
         }
         Map<PartitionKey, Long> counts = new TreeMap<>();
-        StoredTransition.Builder transition = StoredTransition.newBuilder().setDelivery(FINISHED);
-        for (TrackedMessage message : targets) {
+
+        for (MessageRange message : targets) {
             InvariantViolation.check(mayFinish(message, outcome), name, "the outcome of a message fits its status");
-            counts.merge(message.partition(), 1L, Long::sum);
-            transition.addSequences(message.sequence());
+            counts.merge(message.partition(), (long) message.size(), Long::sum);
         }
-        write(newRecord().setTransition(transition));
+        untrack(targets);
         counts.forEach((partition, count) -> countFinished(partition, outcome, count));
+    }
+
+    /** Stops tracking messages that are finished, or that the same event adds to lanes. */
+    void untrack(Collection<MessageRange> targets) {
+        StoredTransition.Builder transition = StoredTransition.newBuilder().setDelivery(FINISHED);
+        targets.forEach(range -> addSequences(range, transition));
+        write(newRecord().setTransition(transition));
     }
 
     void countFinished(PartitionKey partition, ShareEffect.Outcome outcome, long count) {

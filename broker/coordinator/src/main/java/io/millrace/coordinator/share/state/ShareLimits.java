@@ -8,7 +8,7 @@ package io.millrace.coordinator.share.state;
  * @param groupTrackedMax the unfinished messages of a group at which it stops scanning
  * @param trackedMax the same for all groups together
  * @param groupTrackedMin the messages that a group may track even beyond {@code trackedMax}
- * @param readAhead the deliverable messages that a group tries to keep in stock
+ * @param readAhead the deliverable messages that a group tries to track
  * @param inFlightMax the leases and unwritten dead letters of a group at which it stops delivering
  */
 public record ShareLimits(

@@ -8,6 +8,7 @@ import io.millrace.controller.setting.Setting;
 import io.millrace.controller.setting.SettingCatalog;
 import io.millrace.controller.setting.SettingType;
 import io.millrace.controller.setting.TextType;
+import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.RequestError;
@@ -183,7 +184,7 @@ public record ShareSettings(
             null,
             FLAG,
             "true",
-            "Whether a consumer holds no other message during the last retry of a message.");
+            "Whether the last retry of a message is delivered alone, if another message may have caused its failure.");
     private static final Setting<Long> BACKOFF = define(
             "retry.backoff.ms",
             null,
@@ -304,9 +305,20 @@ public record ShareSettings(
         }
     }
 
-    /** Returns whether a delivery, whose count starts at 1, follows the rules of {@link LastAttempts}. */
-    boolean isIsolated(int deliveryCount) {
-        return isolatesLastAttempt && deliveryCount > Math.max(1, retriesMax);
+    /** Returns whether the group has priorities or fairness keys. */
+    boolean classifies() {
+        return !classification.isEmpty();
+    }
+
+    /**
+     * Returns whether a delivery follows the rules of {@link LastAttempts}.
+     *
+     * @param ahead 0 for the current delivery of a leased message, 1 for its next one, and so on
+     */
+    boolean isIsolated(StoredDelivery delivery, int ahead) {
+        return isolatesLastAttempt
+                && !delivery.getFailedAlone()
+                && delivery.getCount() + ahead > Math.max(1, retriesMax);
     }
 
     /** Returns the delay after the failure of a delivery, whose count starts at 1. */

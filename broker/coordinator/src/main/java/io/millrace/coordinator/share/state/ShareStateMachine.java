@@ -7,6 +7,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredLaneChunk;
 import io.millrace.coordinator.format.StoredShareGroup;
 import io.millrace.coordinator.format.StoredShareRecord;
@@ -42,8 +43,14 @@ import java.util.stream.Stream;
  */
 public final class ShareStateMachine
         implements CoordinatorStateMachine<ShareCommand, KeyedRecord<StoredShareRecord>, ShareReply> {
-    /** The totals over all groups, and their backlogs, which are up to 5 s old. */
-    public record Load(int tracked, int lanes, int leased, int pausedGroups, List<BacklogReport> backlogs) {}
+    /** The totals over all groups, their backlogs, and those whose memory is full. The last two are up to 5 s old. */
+    public record Load(
+            int tracked,
+            int lanes,
+            int leased,
+            int pausedGroups,
+            List<BacklogReport> backlogs,
+            List<String> fullGroups) {}
 
     /** Ordered by name, because a checkpoint continues after the last key that it has written. */
     private final NavigableMap<String, ShareGroup> groups = new TreeMap<>();
@@ -57,7 +64,7 @@ public final class ShareStateMachine
     /** Tests a topic id. A topic that is newer than this broker's metadata does not count as deleted. */
     private LongPredicate isDeleted = topicId -> false;
 
-    private volatile Load load = new Load(0, 0, 0, 0, List.of());
+    private volatile Load load = new Load(0, 0, 0, 0, List.of(), List.of());
 
     public ShareStateMachine(ShareLimits limits, int brokerId) {
         this.context = new ShareContext(limits);
@@ -73,6 +80,10 @@ public final class ShareStateMachine
         record.getMessages().getMessagesList().forEach(message -> checkLevel(message.getLevel()));
         for (StoredLaneChunk chunk : record.getLanes().getChunksList()) {
             checkLevel(chunk.getLevel());
+            if (chunk.getDelivery().getStatus() != StoredDelivery.Status.AVAILABLE
+                    || chunk.getDelivery().getCount() < 0) {
+                throw new IllegalArgumentException("the retries in a lane have an invalid state");
+            }
             if (chunk.getKind() == StoredLaneChunk.Kind.UNRECOGNIZED
                     || OffsetRuns.decode(chunk.getOffsets()).count() == 0) {
                 throw new IllegalArgumentException("a lane is empty, or of an unknown kind");
@@ -339,6 +350,7 @@ public final class ShareStateMachine
         context.role = metadata.role();
         context.gaps = metadata.offsetGaps();
         context.lanesEnabled = metadata.featureLevel() >= FeatureRange.LANES;
+        context.retryLanesEnabled = metadata.featureLevel() >= FeatureRange.RETRY_LANES;
         for (ShareGroup group : groups.values()) {
             if (!group.state.damaged) {
                 group.removeDeletedTopics(isDeleted);
@@ -424,13 +436,17 @@ public final class ShareStateMachine
         int paused = 0;
         int lanes = 0;
         List<BacklogReport> backlogs = new ArrayList<>();
+        List<String> full = new ArrayList<>();
         for (ShareGroup group : groups.values()) {
             backlogs.add(group.backlog);
+            if (group.isFull) {
+                full.add(group.state.name);
+            }
             leased += group.state.index().leaseCount();
             lanes += group.state.lanes.laneCount();
             paused += group.state.header.getPaused() ? 1 : 0;
         }
-        load = new Load((int) context.tracked.used(), lanes, leased, paused, backlogs);
+        load = new Load((int) context.tracked.used(), lanes, leased, paused, backlogs, full);
         return context.takeChange();
     }
 }

@@ -16,6 +16,7 @@ import java.util.List;
  *     transaction marker.
  * @param endOffset the last stable offset
  * @param topicDeleted if true, there are no records and the offsets have no meaning
+ * @param wholeBatches the batches that the reader has not decoded. Their records are not in {@code records}.
  */
 public record ReadResult(
         List<StoredRecord> records,
@@ -23,9 +24,20 @@ public record ReadResult(
         long nextOffset,
         long logStartOffset,
         long endOffset,
-        boolean topicDeleted) {
+        boolean topicDeleted,
+        List<RecordBatch> wholeBatches) {
     public ReadResult {
         records = List.copyOf(records);
+    }
+
+    public ReadResult(
+            List<StoredRecord> records,
+            List<BatchStamp> stamps,
+            long nextOffset,
+            long logStartOffset,
+            long endOffset,
+            boolean topicDeleted) {
+        this(records, stamps, nextOffset, logStartOffset, endOffset, topicDeleted, List.of());
     }
 
     /** Returns whether the record at an index is in the same batch as the one before it. */

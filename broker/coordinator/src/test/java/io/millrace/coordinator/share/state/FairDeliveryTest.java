@@ -3,6 +3,7 @@ package io.millrace.coordinator.share.state;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
+import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareCommand.Action;
 import io.millrace.coordinator.format.ShareReply;
@@ -28,9 +29,10 @@ import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests priorities, fairness and lanes with a tenth of the real limits, so the window is 15,000 messages. */
+/** Tests priorities, fairness and lanes with a tenth of the real limits, so the budget is 15,000 messages. */
 class FairDeliveryTest {
     private static final long TOPIC = 5;
     private static final int BACKLOG = 50_000;
@@ -44,6 +46,7 @@ class FairDeliveryTest {
     private ShareLimits limits = new ShareLimits(100, 10, 10, 15_000, 20_000, 20, 1_000, 2_000);
     private ShareStateMachine machine = new ShareStateMachine(limits, 1);
     private long now = 1_000;
+    private ClusterMetadata metadata = ShareCommands.WITH_LANES;
     private long logStart;
     private boolean rescansHang;
     private int wakeUps;
@@ -154,6 +157,114 @@ class FairDeliveryTest {
         while (!settle(acquire(500), Action.RELEASE).isEmpty()) {}
         produce(0, 1, i -> new Job(0, "healthy", 0));
         assertThat(consume(1, 1)).extracting(Job::tenant).containsExactly("healthy");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void lastRetriesUseOnlyTheShareOfTheirLevelAndTenant(boolean strict) {
+        produce(0, 2_000, i -> new Job(0, "failing", 0));
+        join("priority.strict=" + strict, "max.retries=3", "dead.letters=false");
+        for (int attempt = 1; attempt <= 3; attempt++) {
+            assertThat(releaseAll()).isEqualTo(2_000);
+            now += 10_000;
+        }
+
+        produce(0, 1, i -> new Job(9, "urgent", 0));
+        assertThat(consume(1, 100)).extracting(Job::tenant).containsExactly("urgent");
+
+        produce(1, 10_000, i -> new Job(0, "healthy", 0));
+        Map<String, Long> counts = count(consume(100, 100), Job::tenant);
+        assertThat(counts.get("healthy")).isBetween(4_800L, 5_200L);
+        assertThat(counts.get("failing")).as("each takes a whole poll").isBetween(48L, 52L);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"10,tenant,none", "160000,tenant,none", "1000,tenant,key", "1,'',none", "1,'',key"})
+    void retriesWithALongBackoffHideNothing(int tenants, String fairnessKey, String ordering) {
+        limits = ShareLimits.DEFAULT;
+        produce(0, 160_000, i -> new Job(0, "t" + i % tenants, i + 1));
+        join("priority=", "fairness.key=" + fairnessKey, "ordering=" + ordering, "retry.backoff.ms=600000");
+        assertThat(releaseAll()).isEqualTo(160_000);
+        failOver();
+
+        produce(0, 1, i -> new Job(0, "t0", -1));
+        acquire(0);
+        assertThat(consume(2, 100)).extracting(Job::key).containsExactly(-1L);
+        assertThat(progress().getDelayed()).isEqualTo(160_000);
+        assertThat(describe().getMemoryFull()).isFalse();
+        now += 599_999;
+        assertThat(consume(2, 100)).isEmpty();
+
+        now += 600_000 / 16;
+        acquire(0);
+        for (List<Lease> leases = acquire(500); !leases.isEmpty(); leases = acquire(500)) {
+            assertThat(leases).allMatch(lease -> lease.deliveryCount() == 2);
+            settle(leases, Action.ACKNOWLEDGE);
+        }
+        assertThat(drain()).isEmpty();
+    }
+
+    @Test
+    void retryInALaneBlocksItsKeyAndFollowsAClockThatIsSetBack() {
+        now = 1_000_000_000;
+        produce(0, 2_000, i -> new Job(0, "", i + 1));
+        join("priority=", "fairness.key=", "ordering=key", "retry.backoff.ms=10000");
+        releaseAll();
+        now = 1_000;
+        failOver();
+        produce(0, 1, i -> new Job(9, "", 1));
+        assertThat(consume(2, 100)).isEmpty();
+
+        now += 11_000;
+        acquire(0);
+
+        assertThat(drain())
+                .filteredOn(job -> job.key() == 1)
+                .extracting(Job::level)
+                .containsExactly(0, 9);
+    }
+
+    /**
+     * The retries cannot go to lanes, because each key has a second message, or because the feature level is too low.
+     */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void tenantsAtTheBoundAreReportedAndHideOnlyTheirOwnMessages(boolean keyOrdered) {
+        metadata = keyOrdered ? metadata : ShareCommands.WITHOUT_RETRY_LANES;
+        produce(0, 30_000, i -> new Job(0, "t" + i / 2 % 10, i / 2 + 1));
+        join("ordering=" + (keyOrdered ? "key" : "none"));
+        releaseAll();
+
+        produce(0, 5_000, i -> new Job(0, "healthy", 0));
+        produce(0, 1, i -> new Job(9, "t0", 0));
+
+        assertThat(consume(1, 1)).extracting(Job::level).containsExactly(9);
+        assertThat(count(consume(200, 100), Job::tenant)).containsEntry("healthy", 5_000L);
+        assertThat(describe().getMemoryFull()).isTrue();
+        failOver();
+        assertThat(machine.load().fullGroups()).containsExactly("g");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "level"})
+    void manyLastRetriesHoldUpNeitherTheirOwnFlowNorLowerLevels(String priority) {
+        produce(0, 20_000, i -> new Job(9, "", 0));
+        join("priority=" + priority, "fairness.key=", "max.retries=1");
+        releaseAll();
+        now += 2_000;
+        acquire(0);
+        produce(0, 100, i -> new Job(0, "", 0));
+
+        assertThat(count(consume(20, 100), Job::level).get(0)).isEqualTo(100);
+    }
+
+    private int releaseAll() {
+        acquire(0);
+        int count = 0;
+        for (List<Lease> leases = acquire(500); !leases.isEmpty(); leases = acquire(500)) {
+            count += settle(leases, Action.RELEASE).size();
+        }
+        return count;
     }
 
     @Test
@@ -365,7 +476,7 @@ class FairDeliveryTest {
         machine = new ShareStateMachine(limits, 1);
         log.forEach(machine::replay);
         machine.start(now, now);
-        collect(machine.metadataChanged(ShareCommands.WITH_LANES, now));
+        collect(machine.metadataChanged(metadata, now));
     }
 
     /** Checks that the log leads to the same state, also with a checkpoint at its end. */

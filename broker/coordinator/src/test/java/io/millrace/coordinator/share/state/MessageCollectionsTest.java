@@ -14,19 +14,19 @@ import org.junit.jupiter.api.Test;
 class MessageCollectionsTest {
     private final Random random = new Random(1);
 
-    private static TrackedMessage message() {
-        return new TrackedMessage(StoredShareMessage.getDefaultInstance());
+    private static MessageRange message() {
+        return new MessageRange(StoredShareMessage.getDefaultInstance());
     }
 
     @Test
     void mapBehavesLikeATreeMap() {
         MessageMap map = new MessageMap();
-        TreeMap<Long, TrackedMessage> model = new TreeMap<>();
+        TreeMap<Long, MessageRange> model = new TreeMap<>();
         for (int step = 0; step < 2_000; step++) {
             long key = random.nextInt(80) - 20L;
             assertThat(map.get(key)).isSameAs(model.get(key));
             if (random.nextInt(8) == 0) {
-                TrackedMessage message = message();
+                MessageRange message = message();
                 map.put(key, message);
                 model.put(key, message);
             } else {
@@ -44,10 +44,10 @@ class MessageCollectionsTest {
     @Test
     void timersAreDueByTimeAndThenInTheOrderOfScheduling() {
         MessageTimers timers = new MessageTimers();
-        List<TrackedMessage> model =
+        List<MessageRange> model =
                 new ArrayList<>(Stream.generate(() -> message()).limit(20).toList());
         for (int step = 0; step < 2_000; step++) {
-            TrackedMessage message = model.remove(random.nextInt(model.size()));
+            MessageRange message = model.remove(random.nextInt(model.size()));
             timers.schedule(message, random.nextInt(4) == 0 ? Long.MAX_VALUE : random.nextInt(5));
             model.add(message);
             model.sort(Comparator.comparingLong(it -> it.dueMillis));

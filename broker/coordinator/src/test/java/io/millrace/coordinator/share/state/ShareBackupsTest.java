@@ -62,7 +62,7 @@ class ShareBackupsTest {
     void repeatedPagesRestoreTheStateAtTheFirstPage() {
         var expected = source.snapshot();
         ShareReply.Exported first = start();
-        source.transition(List.of(source.messages.last()), it -> it.next(StoredDelivery.Status.FAILED));
+        source.transition(List.of(source.ranges.last()), it -> it.next(StoredDelivery.Status.FAILED));
         source.write(ShareGroupState.newRecord().setTopicDeleted(5));
 
         for (var page = first; ; page = next(page).getExported()) {

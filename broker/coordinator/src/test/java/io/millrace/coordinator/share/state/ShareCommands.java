@@ -18,7 +18,9 @@ import java.util.Map;
 
 /** Factories for the commands that tests send. */
 public final class ShareCommands {
-    public static final ClusterMetadata WITH_LANES = atLevel(ClusterMetadata.EMPTY, FeatureRange.LANES);
+    public static final ClusterMetadata WITH_LANES = atLevel(ClusterMetadata.EMPTY, FeatureRange.RETRY_LANES);
+
+    public static final ClusterMetadata WITHOUT_RETRY_LANES = atLevel(ClusterMetadata.EMPTY, FeatureRange.LANES);
 
     private ShareCommands() {}
 

@@ -287,6 +287,65 @@ class ShareStateMachineTest {
         assertThat(acquire("a", 10)).hasSize(10);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void retryOfAMessageThatFailedAloneDrainsNoConsumer(boolean kafka) {
+        produce(0, 5);
+        join(Map.of("max.retries", "1", "retry.backoff.ms", "0"));
+        acquire("a", 3);
+        var command = ShareCommands.settle(
+                "g",
+                "a",
+                ShareCommands.leaseAction(PARTITION, List.of(1L), Action.RELEASE)
+                        .setFailedAlone(!kafka));
+        command.getSettleBuilder().addActions(ShareCommands.leaseAction(PARTITION, List.of(2L), Action.ACKNOWLEDGE));
+        send(command.setKafka(kafka));
+        failOver();
+
+        assertThat(acquire("a", 10)).containsExactly(1L, 3L, 4L);
+    }
+
+    /**
+     * The worker has asked four brokers. It takes two thirds of a lease for each job, and never gets the last response.
+     */
+    @Test
+    void leasesThatWaitInAKafkaConsumerStartWhenItGetsToThem() {
+        produce(0, 10);
+        join(Map.of());
+        acquire("a", 0);
+        IntStream.rangeClosed(1, 4).forEach(session -> send(ShareCommands.acquire("g", "a", 5, 1, session)));
+
+        for (long offset : List.of(2L, 0L, 1L, 4L)) {
+            send(ShareCommands.acquire("g", "a", 5, offset == 4 ? 1 : 0, 1));
+            advance(20_000);
+            var accept = ShareCommands.leaseAction(PARTITION, List.of(offset), Action.ACKNOWLEDGE);
+            assertThat(send(ShareCommands.settle("g", "a", accept).setKafka(true))
+                            .getSettled()
+                            .getNotLeased(0)
+                            .getOffsetsList())
+                    .isEmpty();
+        }
+
+        advance(10_000);
+        assertThat(progress().getSummary().getDelayed()).isOne();
+    }
+
+    @Test
+    void settlingAPartOfARangeKeepsTheLeaseOfTheRest() {
+        produce(0, 10);
+        join(Map.of("retry.backoff.ms", "0"));
+        acquire("a", 6);
+        advance(20_000);
+        send(ShareCommands.settle(
+                "g", "a", ShareCommands.leaseAction(PARTITION, List.of(4L, 1L, 1L, 1L, 1L, 2L), Action.ACKNOWLEDGE)));
+        advance(10_000);
+
+        assertThat(acquire("b", 4)).containsExactly(0L, 3L, 5L, 6L);
+        var before = machine.snapshot("g");
+        failOver();
+        assertThat(machine.snapshot("g")).isEqualTo(before);
+    }
+
     @Test
     void consumerThatWaitsForAFullBatchIsRefusedForOnlyOneLease() {
         produce(0, 10);
@@ -720,7 +779,7 @@ class ShareStateMachineTest {
         acquire("a", 1);
         var state = new ShareGroupState("g", new ShareContext(ShareLimits.DEFAULT));
         log.forEach(record -> state.apply(record.value()));
-        var blocked = List.of(state.messages.last());
+        var blocked = List.of(state.ranges.last());
 
         assertThatThrownBy(() -> state.transition(blocked, message -> message.next(Status.LEASED)))
                 .isInstanceOf(InvariantViolation.class)

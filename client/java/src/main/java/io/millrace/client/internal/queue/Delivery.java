@@ -38,6 +38,8 @@ final class Delivery implements QueueMessage {
     private long progressAtNanos;
     private boolean received;
     private boolean settled;
+    /** Whether a handler processes this message on its own, so that a failure cannot be that of another message. */
+    private volatile boolean hasHandler;
     /** Why the application can no longer settle the message. */
     private @Nullable MillraceException lost;
 
@@ -170,6 +172,7 @@ final class Delivery implements QueueMessage {
                 return;
             }
             handlerThread = Thread.currentThread();
+            hasHandler = true;
         }
         Tracing.Processing span = consumer.startSpan(this);
         try {
@@ -251,6 +254,7 @@ final class Delivery implements QueueMessage {
     private Settlement action(Action action, String reason) {
         return acknowledgement.toBuilder()
                 .setAction(action)
+                .setFailedAlone(action == Action.RELEASE && hasHandler)
                 .setReason(
                         reason.codePointCount(0, reason.length()) <= REASON_CHARS_MAX
                                 ? reason

@@ -76,7 +76,8 @@ public final class QueueResponses {
                                 key.getLeased(),
                                 Duration.ofMillis(key.getOldestAgeMillis())))
                         .toList(),
-                group.getUnscanned());
+                group.getUnscanned(),
+                group.getMemoryFull());
     }
 
     static Map<String, String> sorted(Map<String, String> settings) {

@@ -13,15 +13,7 @@ import java.util.stream.Stream;
  * Delete an entry with the fix of its defect. {@code --no-skip} ignores this list.
  */
 public record KnownDefect(String description, Rule rule, Set<Feature> combination) {
-    public static final List<KnownDefect> ALL = List.of(
-            of("last retries go before all other jobs", Rule.FAIRNESS, Feature.RETRIES, Feature.BURSTS),
-            of("a priority from a header has no effect", Rule.FAIRNESS, Feature.PRIORITY_FROM_HEADER),
-            of("waiting retries fill a queue's memory", Rule.QUEUE_PROGRESS, Feature.LONG_BACKOFF, Feature.BURSTS),
-            of("waiting retries fill a queue's memory", Rule.LAG, Feature.LONG_BACKOFF, Feature.BURSTS));
-
-    private static KnownDefect of(String description, Rule rule, Feature... combination) {
-        return new KnownDefect(description, rule, Set.of(combination));
-    }
+    public static final List<KnownDefect> ALL = List.of();
 
     public boolean explains(Violation violation, Plan plan) {
         boolean followsItsSwitch = Stream.of(SwitchKind.values())

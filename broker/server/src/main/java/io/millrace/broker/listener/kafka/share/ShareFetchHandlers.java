@@ -2,6 +2,7 @@ package io.millrace.broker.listener.kafka.share;
 
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.broker.listener.kafka.request.RecordChunks;
 import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.RequestError;
@@ -36,7 +37,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -298,9 +298,16 @@ final class ShareFetchHandlers {
                 apis.queues().shares().returnUnsent(subscriber, deliveries, request.context());
                 return;
             }
-            deliveries.stream()
-                    .collect(Collectors.groupingBy(Delivery::partition))
-                    .forEach((target, ofPartition) -> LeasedRecordEncoder.encode(ofPartition, result(target)));
+            for (Delivery delivery : deliveries) {
+                PartitionData result = result(delivery.partition()).setRecords(new RecordChunks(delivery.batches()));
+                for (Delivery.Run run : delivery.runs()) {
+                    result.acquiredRecords()
+                            .add(new ShareFetchResponseData.AcquiredRecords()
+                                    .setFirstOffset(run.firstOffset())
+                                    .setLastOffset(run.lastOffset())
+                                    .setDeliveryCount((short) Math.min(Short.MAX_VALUE, run.deliveryCount())));
+                }
+            }
         }
 
         private PartitionData result(SharedPartition target) {
