@@ -374,8 +374,9 @@ public final class BenchMain implements Callable<Integer> {
         for (Scenario scenario : scenarios) {
             List<SystemUnderTest> order = new ArrayList<>(measured);
             order.removeIf(system -> !includes(scenario, system));
-            int duration =
-                    scenario == Scenario.QUEUES && runs > 1 ? Math.max(seconds, QueueScenario.SECONDS_MIN) : seconds;
+            int duration = scenario.kind.work == Scenario.Workload.QUEUES && runs > 1
+                    ? Math.max(seconds, QueueScenario.SECONDS_MIN)
+                    : seconds;
             for (SystemUnderTest system : order) {
                 warmUp(system, scenario);
             }

@@ -43,7 +43,7 @@ public final class Driver {
         if (!task.topic().equals(topic)) {
             deleteTopic(task);
             client.createTopic(task.topic(), task.partitions());
-            if (task.kind() == Scenario.Kind.QUEUES) {
+            if (task.kind().work == Scenario.Workload.QUEUES) {
                 new QueueScenario(client, task).fill();
             } else if (task.kind() == Scenario.Kind.READ) {
                 new ReadScenarios(client, task).write(task.megabytes());
@@ -96,7 +96,7 @@ public final class Driver {
             case FAN_OUT -> reads.fanOut();
             case DELIVERY -> reads.delivery();
             case REBALANCE -> new RebalanceScenario(client, task).run();
-            case QUEUES -> new QueueScenario(client, task).run();
+            case QUEUES, QUEUES_COMPRESSED, QUEUES_UNBATCHED -> new QueueScenario(client, task).run();
             case TRANSACTIONS -> new TransactionScenario((KafkaLoadClient) client, task).run();
         };
     }

@@ -102,8 +102,7 @@ final class KafkaLoadClient implements LoadClient {
 
     /** Creates a producer with {@code more} settings in addition to the common ones. */
     private KafkaProducer<byte[], byte[]> producer(int lingerMillis, Map<String, Object> more) {
-        Map<String, Object> settings = new HashMap<>(more);
-        settings.putAll(Map.of(
+        Map<String, Object> settings = new HashMap<>(Map.of(
                 ProducerConfig.BOOTSTRAP_SERVERS_CONFIG,
                 bootstrap,
                 ProducerConfig.ACKS_CONFIG,
@@ -116,12 +115,17 @@ final class KafkaLoadClient implements LoadClient {
                 BATCH_BYTES_MAX,
                 ProducerConfig.BUFFER_MEMORY_CONFIG,
                 (long) BUFFER_BYTES));
+        settings.putAll(more);
         return new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
     }
 
     @Override
     public Sender sender(String topic, int partitions, List<byte[]> values, boolean linger) {
-        KafkaProducer<byte[], byte[]> producer = producer(linger ? LINGER_MILLIS : 0, Map.of());
+        return sender(topic, partitions, values, linger, Map.of());
+    }
+
+    Sender sender(String topic, int partitions, List<byte[]> values, boolean linger, Map<String, Object> settings) {
+        KafkaProducer<byte[], byte[]> producer = producer(linger ? LINGER_MILLIS : 0, settings);
         return new Sender() {
             @Override
             @SuppressWarnings("FutureReturnValueIgnored") // the callback gets the same result

@@ -2,6 +2,7 @@ package io.millrace.benchmarks.cluster;
 
 import io.millrace.cli.load.Payloads;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -38,14 +39,31 @@ final class QueueScenario {
         this.client = client;
         this.task = task;
         this.meter = new ResourceMeter(task);
-        this.messages = Math.toIntExact(task.megabytes() * 1_000_000L / task.recordBytes());
+        // Writing single records takes far longer.
+        int divisor = task.kind() == Scenario.Kind.QUEUES_UNBATCHED ? 4 : 1;
+        this.messages = Math.toIntExact(task.megabytes() * 1_000_000L / task.recordBytes() / divisor);
     }
 
     void fill() throws Exception {
-        try (LoadClient.Sender sender =
-                client.sender(task.topic(), task.partitions(), Payloads.random(task.recordBytes()), true)) {
+        try (LoadClient.Sender sender = newSender()) {
             Driver.send(sender, 0, messages);
         }
+    }
+
+    private LoadClient.Sender newSender() throws Exception {
+        List<byte[]> values = Payloads.random(task.recordBytes());
+        if (task.kind() == Scenario.Kind.QUEUES) {
+            return client.sender(task.topic(), task.partitions(), values, true);
+        }
+        boolean compresses = task.kind() == Scenario.Kind.QUEUES_COMPRESSED;
+        values.forEach(value -> Arrays.fill(value, value.length / 4, value.length, (byte) 0));
+        return ((KafkaLoadClient) client)
+                .sender(
+                        task.topic(),
+                        task.partitions(),
+                        values,
+                        compresses,
+                        compresses ? Map.of("compression.type", "lz4") : Map.of("batch.size", 0));
     }
 
     TaskResult run() throws Exception {

@@ -27,6 +27,8 @@ enum Scenario {
     DELIVERY("delivery", Kind.DELIVERY, 1_024, 1),
     REBALANCE("rebalance", Kind.REBALANCE, 1_024, 12),
     QUEUES("queues", Kind.QUEUES, 1_024, QueueScenario.PARTITIONS),
+    QUEUES_LZ4("queues-lz4", Kind.QUEUES_COMPRESSED, 1_024, QueueScenario.PARTITIONS),
+    QUEUES_UNBATCHED("queues-unbatched", Kind.QUEUES_UNBATCHED, 1_024, QueueScenario.PARTITIONS),
     TRANSACTIONS("transactions", Kind.TRANSACTIONS, 1_024, TransactionScenario.PARTITIONS);
 
     /** A group of scenarios that is selected on the command line. */
@@ -93,6 +95,10 @@ enum Scenario {
         REBALANCE(Workload.READS),
         /** {@value QueueScenario#CONSUMERS} consumers share a backlog, and acknowledge each message. */
         QUEUES(Workload.QUEUES),
+        /** The same with batches that LZ4 has compressed to a quarter. */
+        QUEUES_COMPRESSED(Workload.QUEUES),
+        /** The same with one record in each batch. */
+        QUEUES_UNBATCHED(Workload.QUEUES),
         /**
          * {@value TransactionScenario#PRODUCERS} producers commit transactions of {@value TransactionScenario#RECORDS}
          * records over {@value TransactionScenario#PARTITIONS} partitions. The commit latency includes sending the
@@ -112,7 +118,7 @@ enum Scenario {
                 // These two differ only in a setting of the topic, which does not apply to acknowledgements.
                 return system != SystemUnderTest.KAFKA_FLUSHED && system != SystemUnderTest.MILLRACE_UNFLUSHED;
             }
-            if (this == TRANSACTIONS || work == Workload.KEYED) {
+            if (this == TRANSACTIONS || work == Workload.KEYED || work == Workload.QUEUES) {
                 return system.usesKafkaClient();
             }
             return this != REBALANCE || !system.isNats();
@@ -120,7 +126,7 @@ enum Scenario {
 
         /** Returns whether consecutive runs share a topic, because it takes long to create or to fill. */
         boolean keepsTopic() {
-            return work == Workload.KEYED || this == QUEUES || this == READ;
+            return work == Workload.KEYED || work == Workload.QUEUES || this == READ;
         }
 
         List<Metric> metrics() {
@@ -176,7 +182,7 @@ enum Scenario {
                             Metric.PAUSE_BASELINE,
                             Metric.REBALANCE_TIME,
                             Metric.MOVED);
-                case QUEUES ->
+                case QUEUES, QUEUES_COMPRESSED, QUEUES_UNBATCHED ->
                     List.of(
                             Metric.RECORDS_PER_SECOND,
                             Metric.MEASURED_SECONDS,

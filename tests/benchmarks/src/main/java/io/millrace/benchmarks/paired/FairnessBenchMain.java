@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
@@ -84,6 +85,7 @@ final class FairnessBenchMain extends PairedBench {
         fill(messages / 4, i -> job(INTERLEAVED, null, random.nextInt(TENANTS), i % URGENT_EVERY == 0));
         compare(BACKLOG, 1, "both settings", "none", plain -> drain(BACKLOG, messages, plain));
         compare(INTERLEAVED, 0, "both settings", "none", plain -> drain(INTERLEAVED, messages / 4, plain));
+        compare("failing tenant", 1, "fails", "succeeds", succeeds -> serveHealthyTenants(!succeeds));
 
         for (int run = 1; run <= runs; run++) {
             createScannedGroup();
@@ -115,6 +117,32 @@ final class FairnessBenchMain extends PairedBench {
         }
         deleteGroup();
         return figures;
+    }
+
+    /** Measures the other tenants until most of their messages are delivered. */
+    private Map<String, Double> serveHealthyTenants(boolean firstTenantFails) throws InterruptedException {
+        createGroup(false);
+        int count = messages / 5;
+        CountDownLatch healthy = new CountDownLatch(count);
+        double elapsedSeconds;
+        try (var consumers = new ShareConsumers(
+                cluster.bootstrap(),
+                INTERLEAVED,
+                GROUP,
+                SATURATED,
+                record -> {
+                    if (tenant(record) != 0) {
+                        healthy.countDown();
+                    }
+                },
+                record -> firstTenantFails && tenant(record) == 0)) {
+            if (!healthy.await(Await.TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
+                throw new IllegalStateException(healthy.getCount() + " messages of healthy tenants were not delivered");
+            }
+            elapsedSeconds = consumers.await(0);
+        }
+        deleteGroup();
+        return Map.of("healthy messages/s", count / elapsedSeconds);
     }
 
     /** A group scans only while it has a consumer. This one is slow, so that nearly all of the backlog remains. */

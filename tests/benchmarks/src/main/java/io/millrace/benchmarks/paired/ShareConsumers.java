@@ -8,10 +8,13 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+import org.jspecify.annotations.Nullable;
 
 /** Kafka share consumers of one group. Each polls, works, acknowledges, and waits for the confirmation. */
 final class ShareConsumers implements AutoCloseable {
@@ -27,8 +30,26 @@ final class ShareConsumers implements AutoCloseable {
     /** Starts the consumers, which call the handler concurrently. */
     ShareConsumers(
             String bootstrap, String topic, String group, Load load, Consumer<ConsumerRecord<byte[], byte[]>> handler) {
-        Map<String, Object> settings =
-                Map.of("bootstrap.servers", bootstrap, "group.id", group, "max.poll.records", load.messagesMax());
+        this(bootstrap, topic, group, load, handler, null);
+    }
+
+    /** @param fails selects the records to release, or is null if the consumers acknowledge whole polls */
+    ShareConsumers(
+            String bootstrap,
+            String topic,
+            String group,
+            Load load,
+            Consumer<ConsumerRecord<byte[], byte[]>> handler,
+            @Nullable Predicate<ConsumerRecord<byte[], byte[]>> fails) {
+        Map<String, Object> settings = Map.of(
+                "bootstrap.servers",
+                bootstrap,
+                "group.id",
+                group,
+                "max.poll.records",
+                load.messagesMax(),
+                "share.acknowledgement.mode",
+                fails == null ? "implicit" : "explicit");
         var consumers = Stream.generate(() ->
                         new KafkaShareConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer()))
                 .limit(load.consumers())
@@ -39,6 +60,10 @@ final class ShareConsumers implements AutoCloseable {
             threads.add(new PollingThread(consumer, wait -> {
                 var records = consumer.poll(wait);
                 records.forEach(handler);
+                if (fails != null) {
+                    records.forEach(it -> consumer.acknowledge(
+                            it, fails.test(it) ? AcknowledgeType.RELEASE : AcknowledgeType.ACCEPT));
+                }
                 TimeUnit.MILLISECONDS.sleep(records.isEmpty() ? 0 : load.workMillis());
                 for (var failure : consumer.commitSync().values()) {
                     if (failure.isPresent()) {
