@@ -151,6 +151,11 @@ class GroupDifferentialTest extends DifferentialTest {
     void invalidConsumerHeartbeats() throws Exception {
         compare(side -> {
             Group group = new Group(side, side.createTopic("a", 2), side.name("g"));
+            // Kafka's coordinator learns of a topic after its partitions serve. A member that joined in between would
+            // get no partitions at first, and the group would have one more epoch.
+            group.await("topic known", group.subscribe("a"), 2);
+            group.renew("a", -1).get();
+            group.delete().compare("topic known");
             int epoch = group.subscribe("a")
                     .with("{instanceId: 'i'}")
                     .compare("static")
