@@ -49,6 +49,9 @@ public record FeatureRange(int min, int max) {
     /** The level from which a share group keeps its retries in lanes. */
     public static final int RETRY_LANES = 4;
 
+    /** The level from which a share group stores ranges instead of single messages. */
+    public static final int MESSAGE_RANGES = 4;
+
     /** The levels that this build supports. */
     public static final FeatureRange SUPPORTED = new FeatureRange(1, 4);
 

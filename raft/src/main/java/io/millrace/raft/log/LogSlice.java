@@ -86,21 +86,22 @@ public final class LogSlice {
                 total += size;
             }
             if (from >= 0) {
-                chunks.add(chunkOf(payload, from, to - from));
+                chunks.add(payload.slice(from, to - from));
             }
             if (full) {
                 break;
             }
         }
-        return chunks.size() > 1 && total / chunks.size() < CHUNK_BYTES_MIN
-                ? of(concatenate(chunks, total))
-                : new LogSlice(chunks);
+        if (chunks.size() > 1 && total / chunks.size() < CHUNK_BYTES_MIN) {
+            return of(concatenate(chunks, total));
+        }
+        chunks.replaceAll(LogSlice::copyIfSmall);
+        return new LogSlice(chunks);
     }
 
     /** Copies a small chunk, which would otherwise keep its whole entry in memory until the client has read it. */
-    private static Payload chunkOf(Payload entry, int from, int bytes) {
-        Payload chunk = entry.slice(from, bytes);
-        return bytes < entry.array().length / COPY_RATIO ? Payload.wrap(chunk.toByteArray()) : chunk;
+    private static Payload copyIfSmall(Payload chunk) {
+        return chunk.sizeBytes() < chunk.array().length / COPY_RATIO ? Payload.wrap(chunk.toByteArray()) : chunk;
     }
 
     /**

@@ -337,6 +337,13 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
         }
 
         private static int indexFrom(long[] offsets, long offset) {
+            long distance = offsets.length == 0 ? -1 : offset - offsets[0];
+            if (distance >= 0
+                    && distance < offsets.length
+                    && offsets[(int) distance] == offset
+                    && (distance == 0 || offsets[(int) distance - 1] < offset)) {
+                return (int) distance; // The offsets are usually consecutive.
+            }
             int found = Arrays.binarySearch(offsets, offset);
             return found < 0 ? -found - 1 : found;
         }
@@ -356,7 +363,9 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
                 boolean isWanted = wantedFrom(batch.baseOffset()) < batch.nextOffset();
                 if (keepsBatches && isWhollyWanted(batch)) {
                     wholeBatches.add(batch);
-                } else if (!copies && !records.isEmpty() && records.size() + batch.recordCount() > recordsMax) {
+                } else if (!copies
+                        && !records.isEmpty()
+                        && (bytes >= bytesMax || records.size() + batch.recordCount() > recordsMax)) {
                     return false; // A scan that ends between batches lets them be delivered whole.
                 } else if (isWanted && !batch.isControl() && !add(batch.cursor(), BatchStamp.of(batch))) {
                     return false;
@@ -386,11 +395,12 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
                 }
                 bytes += cursor.sizeInBytes();
                 bytes += sizesAreKnown ? 0 : RecordLimits.headerOverheadBytes(cursor.headerCount());
-                if (records.size() >= recordsMax || (bytes > bytesMax && !records.isEmpty())) {
+                // A scan finishes its last batch, unless that is huge, so that it need not decompress the batch twice.
+                if (records.size() >= recordsMax || (bytes > (copies ? 1L : 2L) * bytesMax && !records.isEmpty())) {
                     next = offset;
                     return false;
                 }
-                records.add(copies || cursor.batchBytes() > RANGE_BYTES_MAX ? copyOf(cursor) : cursor.toRecord());
+                records.add(copies || cursor.batchBytes() > 2 * RANGE_BYTES_MAX ? copyOf(cursor) : cursor.toRecord());
                 stamps.add(stamp);
             }
             return true;

@@ -102,7 +102,8 @@ final class LeaseBatch {
                 break;
             }
             bytes += next.getSizeBytes();
-            isClosed |= bytes > request.getBytesMax() && last != null;
+            // A stored batch that is leased whole needs no decoding, so it may exceed the limit a little.
+            isClosed |= last != null && bytes > (completesBatch(next) ? 2L : 1L) * request.getBytesMax();
             if (isClosed) {
                 break;
             }

@@ -516,7 +516,8 @@ final class LeaseManager {
             case ACTION_UNSPECIFIED, UNRECOGNIZED -> throw new IllegalStateException("unexpected action: " + action);
         }
         // A renewal has no receipt, because its repetition must fail once the lease has ended.
-        if (action.getAction() != Action.RENEW) {
+        // By Kafka's rules, no settlement can be repeated.
+        if (!kafka && action.getAction() != Action.RENEW) {
             StoredReceipt.Builder receipt = StoredReceipt.newBuilder()
                     .setMemberId(memberId)
                     .setAction(action.getAction().name())

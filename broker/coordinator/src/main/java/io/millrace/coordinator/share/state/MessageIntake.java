@@ -29,6 +29,7 @@ final class MessageIntake {
 
     private final ShareGroupState state;
     private final long nowMillis;
+    private final boolean rangesEnabled;
     private final StoredShareMessages.Builder tracked = StoredShareMessages.newBuilder();
     private final LaneTable.Appender lanes;
     /** The latest tracked messages, which become one range. */
@@ -39,6 +40,7 @@ final class MessageIntake {
 
     MessageIntake(ShareGroupState state, ShareContext context) {
         this.state = state;
+        this.rangesEnabled = context.rangesEnabled;
         this.nowMillis = context.nowMillis;
         this.budget = new MemoryBudget(state, context);
         this.lanes = state.lanes.new Appender(nowMillis, context.retryLanesEnabled);
@@ -112,7 +114,7 @@ final class MessageIntake {
         sequence++;
         redriven += message.getDeadLetterTopicId() == 0 ? 0 : 1;
         range.add(message);
-        tracked.addMessages(message);
+
         return true;
     }
 
@@ -130,7 +132,9 @@ final class MessageIntake {
 
     private void endRange() {
         if (!range.isEmpty()) {
-            state.add(new MessageRange(range, range.get(0).getDelivery()));
+            MessageRange added = new MessageRange(range, range.get(0).getDelivery());
+            state.add(added);
+            RangeEncoding.add(added, rangesEnabled, tracked);
             range.clear();
         }
     }
@@ -143,7 +147,7 @@ final class MessageIntake {
     /** Must precede any other change of the state. */
     void finish() {
         endRange();
-        if (tracked.getMessagesCount() > 0) {
+        if (tracked.getMessagesCount() + tracked.getRangesCount() > 0) {
             state.log(ShareGroupState.newRecord().setMessages(tracked).build());
         }
         lanes.finish()

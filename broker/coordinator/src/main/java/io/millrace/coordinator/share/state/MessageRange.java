@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * Unfinished messages with consecutive sequences, and with the same partition, flow and delivery state. Payloads stay
  * in the log. A range never changes its messages: {@link ShareGroupState#split} replaces it with smaller ones.
  *
- * <p>Ranges exist only in memory, and save work for each message. A message has a range of its own if it is redriven or
+ * <p>Ranges save work for each message. A message has a range of its own if it is redriven or
  * has failed for good, if the group has key order or a time to live, and after a replay. With priorities or fairness
  * keys, ranges form when messages leave the lane of their flow.
  */

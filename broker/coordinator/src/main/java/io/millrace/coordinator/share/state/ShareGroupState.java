@@ -122,7 +122,7 @@ final class ShareGroupState {
                 header = record.getGroup();
             }
             case CURSOR -> cursors.put(keyOf(record.getCursor()), record.getCursor());
-            case MESSAGES -> record.getMessages().getMessagesList().forEach(this::applyMessage);
+            case MESSAGES -> RangeEncoding.forEach(record.getMessages(), this::applyMessage);
             case LANES -> lanes.apply(record.getLanes());
             case TRANSITION -> applyTransition(record.getTransition());
             case RECEIPT -> applyReceipt(record.getReceipt());
@@ -275,18 +275,28 @@ final class ShareGroupState {
 
     /** Ignores unknown sequences, because a truncated log can start after the record that added a message. */
     private void applyTransition(StoredTransition transition) {
-        StoredDelivery delivery = transition.getDelivery();
-        for (int i = 0; i < transition.getSequencesCount(); ) {
-            MessageRange message = ranges.get(transition.getSequences(i));
-            i += message == null ? 1 : message.size(); // A decision lists all sequences of a range together.
-            if (message != null && delivery.getStatus() == Status.FINISHED) {
-                remove(message);
+        for (int i = 0; i < transition.getSequencesCount(); i++) {
+            long sequence = transition.getSequences(i);
+            long end = sequence + (transition.getCountsCount() == 0 ? 1 : transition.getCounts(i));
+            // A decision always names whole ranges, and only the first sequence of a range finds it.
+            while (sequence < end) {
+                MessageRange range = ranges.get(sequence);
+                sequence += range == null ? 1 : range.size();
+                if (range != null) {
+                    setDelivery(range, transition.getDelivery());
+                }
             }
-            if (message != null && index != null) {
-                index.transition(message, delivery, context.nowMillis);
-            } else if (message != null) {
-                message.delivery = delivery;
-            }
+        }
+    }
+
+    private void setDelivery(MessageRange range, StoredDelivery delivery) {
+        if (delivery.getStatus() == Status.FINISHED) {
+            remove(range);
+        }
+        if (index != null) {
+            index.transition(range, delivery, context.nowMillis);
+        } else {
+            range.delivery = delivery;
         }
     }
 
@@ -330,11 +340,12 @@ final class ShareGroupState {
         List<StoredShareRecord.Builder> records = new ArrayList<>();
         records.add(newRecord().setGroup(header));
         cursors.values().forEach(cursor -> records.add(newRecord().setCursor(cursor)));
-        for (Iterator<MessageRange> rest = messages().iterator(); rest.hasNext(); ) {
+        for (Iterator<MessageRange> rest = ranges.iterator(); rest.hasNext(); ) {
             StoredShareMessages.Builder chunk = StoredShareMessages.newBuilder();
-            while (rest.hasNext() && chunk.getMessagesCount() < MESSAGES_PER_RECORD) {
-                MessageRange message = rest.next();
-                chunk.addMessages(message.stored.toBuilder().setDelivery(message.delivery));
+            for (int count = 0; rest.hasNext() && count < MESSAGES_PER_RECORD; ) {
+                MessageRange range = rest.next();
+                count += range.size();
+                RangeEncoding.add(range, context.rangesEnabled, chunk);
             }
             records.add(newRecord().setMessages(chunk));
         }
@@ -404,6 +415,10 @@ final class ShareGroupState {
     private void addSequences(MessageRange range, StoredTransition.Builder transition) {
         InvariantViolation.check(
                 range.equals(ranges.get(range.sequence())), name, "a decision uses no range that was split");
+        if (context.rangesEnabled) {
+            transition.addSequences(range.sequence()).addCounts(range.size());
+            return;
+        }
         for (int i = 0; i < range.size(); i++) {
             transition.addSequences(range.sequence() + i);
         }

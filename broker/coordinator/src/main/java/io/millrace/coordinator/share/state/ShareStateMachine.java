@@ -11,6 +11,7 @@ import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredLaneChunk;
 import io.millrace.coordinator.format.StoredShareGroup;
 import io.millrace.coordinator.format.StoredShareRecord;
+import io.millrace.coordinator.format.StoredTransition;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.Effect;
@@ -77,7 +78,14 @@ public final class ShareStateMachine
         if (record.hasGroup()) {
             ShareSettings.of(record.getGroup().getOverridesMap());
         }
-        record.getMessages().getMessagesList().forEach(message -> checkLevel(message.getLevel()));
+        RangeEncoding.forEach(record.getMessages(), message -> checkLevel(message.getLevel()));
+        StoredTransition transition = record.getTransition();
+        if (transition.getCountsCount() > 0
+                && (transition.getCountsCount() != transition.getSequencesCount()
+                        || transition.getCountsList().stream()
+                                .anyMatch(count -> count < 1 || count > MessageRange.SIZE_MAX))) {
+            throw new IllegalArgumentException("the counts of a transition do not fit its sequences");
+        }
         for (StoredLaneChunk chunk : record.getLanes().getChunksList()) {
             checkLevel(chunk.getLevel());
             if (chunk.getDelivery().getStatus() != StoredDelivery.Status.AVAILABLE
@@ -351,6 +359,7 @@ public final class ShareStateMachine
         context.gaps = metadata.offsetGaps();
         context.lanesEnabled = metadata.featureLevel() >= FeatureRange.LANES;
         context.retryLanesEnabled = metadata.featureLevel() >= FeatureRange.RETRY_LANES;
+        context.rangesEnabled = metadata.featureLevel() >= FeatureRange.MESSAGE_RANGES;
         for (ShareGroup group : groups.values()) {
             if (!group.state.damaged) {
                 group.removeDeletedTopics(isDeleted);

@@ -61,11 +61,14 @@ final class AcknowledgementBatches {
         } else {
             offsets += count;
             lastOffsets.put(partition, lastOffset);
-            for (int i = 0; i < count; i++) {
-                byte type = types.get(types.size() == 1 ? 0 : i);
-                byAction.computeIfAbsent(ACTIONS.get(type), action -> Settlement.newBuilder()
-                                .setAction(action))
-                        .addOffsets(firstOffset + i);
+            int offsetsPerType = count / types.size();
+            long offset = firstOffset;
+            for (byte type : types) {
+                Settlement.Builder settlement = byAction.computeIfAbsent(
+                        ACTIONS.get(type), action -> Settlement.newBuilder().setAction(action));
+                for (int i = 0; i < offsetsPerType; i++) {
+                    settlement.addOffsets(offset++);
+                }
             }
         }
     }
