@@ -24,6 +24,7 @@ suite fairness 6 '' '--seconds 1 --messages 200000' fairness
 suite failover 6 '--faults crash,freeze' '--faults crash' failover --seconds 20
 suite launch 1 '' '' launch
 suite restart 11 '' '--partitions 20' restart
+suite idle 25 '' '--partitions 300' idle
 suite topics 3 '' '--topics 20' topics
 suite delayed 6 '--seconds 12' '--seconds 1 --messages 1000' delayed
 suite tiered 5 '--megabytes 2000' '--seconds 1 --megabytes 150' tiered

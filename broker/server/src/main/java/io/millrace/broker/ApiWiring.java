@@ -191,7 +191,8 @@ final class ApiWiring {
                 node.liveness::isAlive,
                 node.leaders::leaderOf,
                 node.inspection,
-                resources.metrics.replicas()::isQuiesced,
+                replica -> resources.metrics.replicas().isQuiesced(replica)
+                        || node.replicas.proxies().isPassive(replica),
                 settings.diskReserve(),
                 node.diskReport,
                 FileDescriptors::ofProcess,
@@ -233,6 +234,7 @@ final class ApiWiring {
                 apis.consume()::streamCount,
                 node.caches::sizeBytes,
                 node.openLogs,
+                node.replicas.proxies(),
                 node.ledPartitions,
                 settings.diskReserve(),
                 node.diskReport,

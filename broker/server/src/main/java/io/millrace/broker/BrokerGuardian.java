@@ -201,7 +201,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         CoordinatedShutdown.get(system).addTask(phase, "transfer-leadership", () -> {
             // Runs outside the actor.
             readiness.stopServing();
-            return evacuator.evacuateForShutdown();
+            return evacuator.evacuateForShutdown().whenComplete((done, failure) -> node.replicas.saveState());
         });
         return this;
     }
@@ -335,15 +335,13 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         if (!node.metadata.caughtUp()) {
             return this; // Replicas may already run, with a cleanup policy or a retention limit that has since changed.
         }
-        int brokerCount = node.metadata.current().brokers().size();
-        long nowMillis = node.clocks.retentionMillis(brokerCount);
-        CompactionCheck check = new CompactionCheck(node.compaction, nowMillis);
+        CompactionCheck check = node.cleanupCheck();
         var events = getContext().getSystem().eventStream();
         // On a full disk, deleted records must not wait minutes for the check that frees their segment.
         if (tick == Tick.FREQUENT_CHECK && node.diskReport.space() == DiskSpace.NORMAL) {
             events.tell(new EventStream.Publish<>(new FrequentCheck(check)));
         } else {
-            events.tell(new EventStream.Publish<>(new PartitionControl.ApplyRetention(nowMillis)));
+            events.tell(new EventStream.Publish<>(new PartitionControl.ApplyRetention(check.nowMillis())));
             events.tell(new EventStream.Publish<>(check));
         }
         return this;

@@ -26,6 +26,7 @@ import io.millrace.node.cluster.membership.MembershipManager;
 import io.millrace.node.cluster.membership.RestartPlanner;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.LiveSettings;
+import io.millrace.node.passivation.ReplicaProxies;
 import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.node.replicas.LocalReplicaHost;
 import io.millrace.node.replicas.OrphanedReplicaCleaner;
@@ -50,6 +51,7 @@ import io.millrace.partition.hosting.Scrubber;
 import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.compaction.CompactionCheck;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
 import io.millrace.partition.routing.PeerRouter;
 import io.millrace.partition.routing.ReplicaMessage;
@@ -146,7 +148,7 @@ final class NodeWiring {
                 () -> settings.diskReserve().compactionBytes(diskReport.state().freeBytes()),
                 clocks::latestMillis);
         resources.metrics.registerCompaction(compaction);
-        startDiskMonitors();
+        startDiskMonitor();
         // On a full disk, followers drop records and never acknowledge them. Those records would fill a window, and
         // block the entries that may use the disk's reserve.
         resources
@@ -157,16 +159,21 @@ final class NodeWiring {
         LeaderDirectory.connect(leaderDirectory, PeerMessaging.of(system));
         this.replicas = new LocalReplicaHost(
                 context,
-                liveSettings,
+                new ReplicaProxies.Services(
+                        liveSettings,
+                        metadata,
+                        leaders,
+                        startLeaderObserver()::tell,
+                        this::cleanupCheck,
+                        resources.journalListener.incomplete()),
                 resources.dataDirectory,
-                metadata,
                 liveness,
-                startLeaderObserver(),
                 resources.listeners.peers(),
                 tiering,
                 this::replicaContext);
 
         leaders.setOpener(replicas::open);
+        startScrubber();
         this.gateway = startGateway();
         this.inspection = startInspection();
         this.quotas = createQuotas();
@@ -190,6 +197,12 @@ final class NodeWiring {
                 ? new AclAuthorizer(
                         settings.security().superUsers(), () -> metadata.get().security())
                 : Authorizer.ALLOW_ALL;
+    }
+
+    /** Returns a check of retention and compaction at the cluster's current time. */
+    CompactionCheck cleanupCheck() {
+        return new CompactionCheck(
+                compaction, clocks.retentionMillis(metadata.current().brokers().size()));
     }
 
     boolean isLedLocally(PartitionKey partition) {
@@ -271,15 +284,22 @@ final class NodeWiring {
         return context.spawn(forwarder, "leader-observer");
     }
 
-    private void startDiskMonitors() {
+    private void startDiskMonitor() {
         context.spawn(
                 DiskMonitor.create(
                         settings.diskReserve(), DiskMonitor.freeBytesOf(resources.dataDirectory.path()), diskReport),
                 "disk-watch",
                 logDispatcher());
+    }
+
+    private void startScrubber() {
         if (settings.scrubBytesPerSecond() > 0) {
             context.spawn(
-                    Scrubber.create(openLogs, settings.scrubBytesPerSecond(), settings.scrubInterval()),
+                    Scrubber.create(
+                            openLogs,
+                            replicas.proxies()::passiveLogs,
+                            settings.scrubBytesPerSecond(),
+                            settings.scrubInterval()),
                     "scrubber",
                     logDispatcher());
         }
@@ -397,6 +417,7 @@ final class NodeWiring {
         CapacityRegistry registry = resources.metrics.capacities();
         registry.register(controllerClient::usage);
         registry.register(inspection::usage);
+        registry.register(replicas.proxies()::usage);
         registry.register(() -> new CapacityUsage(
                 "producer_state_bytes", producerMemory.usedBytes(), producerMemory.budgetBytes(), "", 0));
         registry.register(() -> PartitionShares.of(metadata.current()).usage());

@@ -43,6 +43,7 @@ final class ProcessResources implements AutoCloseable {
     final ProgressMonitor progress;
     final ReplicaTable replicaTable;
     final RedoLog redoLog;
+    final JournalListener journalListener;
     final BrokerTiering tiering;
     final DiskOperations diskOperations = new DiskOperations();
     final EarlyProbes earlyProbes = new EarlyProbes();
@@ -76,6 +77,7 @@ final class ProcessResources implements AutoCloseable {
             closers.push(metrics::close);
             this.replicaTable = dataDirectory.startReplicaTable(diskOperations);
             closers.push(replicaTable::close);
+            this.journalListener = new JournalListener(metrics::recordJournalFsync, diskOperations, replicaTable);
             this.redoLog = dataDirectory.startRedoLog(
                     replicaTable, settings.redoLogBytes(), metrics.replicas()::fsynced, diskOperations);
             closers.push(redoLog::close);
@@ -116,7 +118,7 @@ final class ProcessResources implements AutoCloseable {
                 management,
                 bootstrap,
                 listeners.limits(),
-                new JournalListener(metrics::recordJournalFsync, diskOperations, replicaTable));
+                journalListener);
         return tls().map(
                         tls -> setup.and(ArteryTls.setup(tls, listeners.limits().clusterHandshakes())))
                 .orElse(setup);

@@ -47,7 +47,7 @@ class SerialNamesTest {
             leader-directory.ack leader-directory.update metadata-outcome.applied
             metadata-outcome.no-leader metadata-outcome.outcome-unknown metadata-outcome.overloaded
             metadata-outcome.replica-failed metadata.forwarded-proposal partition.remote-read-failed
-            partition.status raft.hard-state
+            partition.status passivation.reports raft.hard-state
             controller.change-security controller-reply.security-change-rejected status.request status.response
             controller.on-behalf-of controller-reply.not-authorized controller.change-role controller.set-offset-gaps
             partition.seal partition.fenced partition.producer-state-full producer-memory.share

@@ -52,6 +52,9 @@ public record FeatureRange(int min, int max) {
     /** The level from which a share group stores ranges instead of single messages. */
     public static final int MESSAGE_RANGES = 4;
 
+    /** The level from which idle replicas stop, and brokers report them to each other. */
+    public static final int PASSIVATION = 4;
+
     /** The levels that this build supports. */
     public static final FeatureRange SUPPORTED = new FeatureRange(1, 4);
 

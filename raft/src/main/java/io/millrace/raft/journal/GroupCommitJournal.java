@@ -16,6 +16,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.iq80.leveldb.WriteBatch;
 import scala.concurrent.Future;
@@ -30,6 +31,9 @@ import scala.jdk.javaapi.FutureConverters;
  * the plugin's section specifies the directory.
  */
 public final class GroupCommitJournal extends AsyncWriteJournal {
+    /** The check for lost events waits this long, so that it does not slow the start of the broker. */
+    private static final long CHECK_DELAY_SECONDS = 10;
+
     private final Serialization serialization;
     private final Executor blocking;
     private final boolean replaysOnlyLast;
@@ -67,6 +71,11 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
         }
         this.listener = context().system().settings().setup().get(JournalListener.class);
         this.commits = new GroupCommit(this::write, blocking);
+        // This fails only if the journal is closed or unusable, which the members then report.
+        var unused = CompletableFuture.runAsync(
+                () -> listener.ifPresent(
+                        present -> present.findLostEvents(id -> highestSequenceNr(new JournalKey(id), 1))),
+                CompletableFuture.delayedExecutor(CHECK_DELAY_SECONDS, TimeUnit.SECONDS, blocking));
     }
 
     private void write(Consumer<WriteBatch> changes) {

@@ -7,7 +7,11 @@ import io.millrace.raft.log.table.ReplicaTable;
 import io.millrace.raft.log.table.RowKind;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.util.Collections;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongConsumer;
+import java.util.function.ToLongFunction;
 
 /**
  * An observer of the writes of the {@link GroupCommitJournal}. It is passed in the actor system's setup, because Akka
@@ -17,6 +21,7 @@ public final class JournalListener extends Setup {
     private final LongConsumer nanos;
     private final DiskOperations operations;
     private final ReplicaTable table;
+    private final Set<String> incomplete = ConcurrentHashMap.newKeySet();
 
     /**
      * Creates the listener.
@@ -35,6 +40,21 @@ public final class JournalListener extends Setup {
      */
     void onDurable(String persistenceId, long sequenceNr) {
         table.row(RowKind.JOURNAL, persistenceId).set(new LowerBound(0, sequenceNr));
+        incomplete.remove(persistenceId);
+    }
+
+    /** Compares the journal with the replica table. A passive member would not notice a loss until it wakes. Blocks. */
+    void findLostEvents(ToLongFunction<String> highestSequenceNr) {
+        for (String id : table.names(RowKind.JOURNAL)) {
+            if (table.row(RowKind.JOURNAL, id).get().position() > highestSequenceNr.applyAsLong(id)) {
+                incomplete.add(id);
+            }
+        }
+    }
+
+    /** Returns a view of the persistence ids that lack events, and have not written a new one since. */
+    public Set<String> incomplete() {
+        return Collections.unmodifiableSet(incomplete);
     }
 
     void observe(Runnable write) {

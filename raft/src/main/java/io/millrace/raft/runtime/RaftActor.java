@@ -136,6 +136,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
 
         @Override
         public LogWriter.Event open() throws IOException {
+            bound().clearSummary();
             Storage storage = context.disk().storageOf(group.id());
             if (!SegmentedLog.exists(storage)) {
                 return new LogWriter.Absent(bound().hasEntries() ? LogState.MISSING : LogState.NEVER_CREATED);
@@ -185,10 +186,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         }
 
         private LogBound bound() {
-            return context.openLogs()
-                    .table()
-                    .map(table -> LogBound.in(table, group.id().group()))
-                    .orElse(LogBound.NONE);
+            return context.openLogs().boundOf(group.id());
         }
 
         @Override
@@ -262,7 +260,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         RaftMember stopping = member;
         if (stopping != null) {
             stopping.stop();
-            if (!deleted) {
+            if (!deleted && !stopping.isPassivated()) {
                 stopping.resign();
             }
         }
@@ -329,6 +327,9 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
             return Effect().persist(persist.state()).thenRun(persisted -> persist.thenRun()
                     .run());
         }
+        if (member != null && member.isPassivated()) {
+            return Effect().stop();
+        }
         return result == RaftMember.Done.HANDLED ? Effect().none() : Effect().unhandled();
     }
 
@@ -350,6 +351,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
                 || command instanceof RaftCommand.TransferLeadership
                 || command instanceof RaftCommand.Campaign
                 || command instanceof RaftCommand.GetStatus
+                || command instanceof RaftCommand.ReportCorruption
                 || isFromCandidate(command)) {
             buffer.defer(command);
         }

@@ -7,7 +7,10 @@ import io.millrace.raft.message.Message;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Payload;
+import io.millrace.raft.passivation.IdleState;
+import java.util.Optional;
 import java.util.Set;
+import java.util.function.Consumer;
 
 /** Commands to a {@link RaftActor} from its owner, the replica's state machine on the same node. */
 public sealed interface RaftCommand {
@@ -109,4 +112,12 @@ public sealed interface RaftCommand {
     }
 
     record GetStatus(ActorRef<RaftStatus> replyTo) implements RaftCommand {}
+
+    /**
+     * Asks whether the member is quiesced with a log that is committed and ends at {@code index}.
+     *
+     * @param stop whether an idle member also stops. A leader then does not resign, which would wake its followers.
+     * @param result runs on the member's thread
+     */
+    record CheckIdle(long index, boolean stop, Consumer<Optional<IdleState>> result) implements RaftCommand {}
 }

@@ -2,6 +2,7 @@ package io.millrace.raft.runtime;
 
 import akka.actor.typed.ActorRef;
 import io.millrace.raft.core.RaftCore;
+import io.millrace.raft.leader.RaftStatus;
 import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.cache.CachedLog;
@@ -17,6 +18,7 @@ import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Role;
 import io.millrace.raft.model.TermHistory;
+import io.millrace.raft.passivation.IdleState;
 import io.millrace.raft.snapshot.Snapshot;
 import io.millrace.raft.transport.FrameReceiver;
 import io.millrace.raft.transport.InboundFrame;
@@ -115,6 +117,7 @@ final class RaftMember {
     private Optional<Membership> reportedMembership = Optional.empty();
 
     private boolean quarantined;
+    private boolean passivated;
     private boolean corrupted;
     /** The last state reported to the metrics. */
     private boolean quiesced;
@@ -208,6 +211,11 @@ final class RaftMember {
         return quarantined;
     }
 
+    /** Returns whether the member has agreed to stop. It must then receive no further command. */
+    boolean isPassivated() {
+        return passivated;
+    }
+
     /**
      * Announces that this member is stopping. Its node stays reachable, so the others would otherwise keep waiting for
      * it as their leader.
@@ -291,8 +299,29 @@ final class RaftMember {
         } else if (command instanceof RaftCommand.GetStatus get) {
             get.replyTo().tell(core.status());
             return none();
+        } else if (command instanceof RaftCommand.CheckIdle check) {
+            Optional<IdleState> idle = idleState().filter(state -> state.last().index() == check.index());
+            passivated = check.stop() && idle.isPresent();
+            check.result().accept(idle);
+            return none();
         }
         return Done.UNHANDLED;
+    }
+
+    private Optional<IdleState> idleState() {
+        RaftStatus status = core.status();
+        LogPosition last = status.lastPosition();
+        Membership membership = core.membership();
+        boolean isSettled = quiesced && status.commitIndex() == last.index() && status.durableIndex() == last.index();
+        if (!isSettled
+                || truncatingPrefix
+                || !core.isRecovered()
+                || !membership.learners().isEmpty()
+                || !membership.isVoter(core.self())) {
+            return Optional.empty();
+        }
+        List<Integer> voters = membership.voters().stream().map(NodeId::value).toList();
+        return core.leader().map(leader -> new IdleState(last, leader.value(), voters));
     }
 
     /** A stopping broker still votes, but does not campaign, because its group would soon need another election. */

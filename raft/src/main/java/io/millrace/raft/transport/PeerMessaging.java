@@ -249,6 +249,9 @@ public final class PeerMessaging extends ActorRefResolver {
 
     @Override
     public <T> String toSerializationFormat(ActorRef<T> ref) {
+        if (ref instanceof NamedRef<T> named) {
+            return refTo(connections.self(), named.name()).toString();
+        }
         return (ref instanceof PeerRef ? ref : refTo(connections.self(), local.toSerializationFormat(ref))).toString();
     }
 

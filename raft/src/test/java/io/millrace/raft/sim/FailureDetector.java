@@ -22,7 +22,7 @@ final class FailureDetector {
     private final RunningReplica replica;
     private final World world;
     private final SplittableRandom random;
-    /** The start count of each node that is considered reachable. */
+    /** The boot count of each node that is considered reachable. */
     private final Map<NodeId, Integer> reachable = new TreeMap<>();
     /** The nodes that were silent at the last check. */
     private final Set<NodeId> suspected = new TreeSet<>();
@@ -37,7 +37,7 @@ final class FailureDetector {
     void start() {
         world.members.values().stream()
                 .filter(this::isHeard)
-                .forEach(other -> reachable.put(other.id, other.startCount()));
+                .forEach(other -> reachable.put(other.id, other.bootCount()));
         scheduleCheck();
     }
 
@@ -75,9 +75,9 @@ final class FailureDetector {
             return;
         }
         suspected.remove(other.id);
-        if (!Objects.equals(reachable.get(other.id), other.startCount())) {
+        if (!Objects.equals(reachable.get(other.id), other.bootCount())) {
             reportUnreachable(other.id);
-            reachable.put(other.id, other.startCount());
+            reachable.put(other.id, other.bootCount());
             replica.tell(new RaftCommand.ReachabilityChanged(other.id.value(), true));
         } else if (injectsReport()) {
             reportUnreachable(other.id); // a false positive, which the next check corrects
@@ -99,8 +99,7 @@ final class FailureDetector {
     private boolean isHeard(SimulatedMember other) {
         RunningReplica running = other.replica();
         return !world.behavior.detectsFailures()
-                || (running != null
-                        && running.isRunning()
+                || ((other.isPassive() || (running != null && running.isRunning()))
                         && !world.network.isCut(replica.id(), other.id)
                         && !world.network.isCut(other.id, replica.id()));
     }

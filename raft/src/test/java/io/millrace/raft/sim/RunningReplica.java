@@ -415,6 +415,8 @@ final class RunningReplica implements MemberHarness.Simulator {
             member.machine.crash(member, random.nextBoolean());
         } else if (raft.isQuarantined()) {
             member.restartAsNewIncarnation();
+        } else if (member.proxy != null) {
+            member.proxy.afterCommand();
         }
     }
 

@@ -1,6 +1,7 @@
 package io.millrace.raft.sim;
 
 import io.millrace.raft.log.LogCorruptedException;
+import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.message.HardState;
 import io.millrace.raft.message.Message;
 import io.millrace.raft.model.Entry;
@@ -19,6 +20,7 @@ import io.millrace.raft.snapshot.Snapshot;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SplittableRandom;
@@ -39,6 +41,10 @@ final class SimulatedMember {
     private final SplittableRandom random;
     private @Nullable RunningReplica replica;
     private int startCount;
+    private int bootCount;
+    /** Null unless the simulation passivates its members. */
+    @Nullable SimulatedProxy proxy;
+
     private boolean staysDown;
     /** Whether bits on its disk have been flipped. The member may not have noticed yet. */
     private boolean corrupted;
@@ -111,6 +117,25 @@ final class SimulatedMember {
     /** Returns how many times the member has been started. */
     int startCount() {
         return startCount;
+    }
+
+    /** Returns how many times its process has started. A wake-up does not count. */
+    int bootCount() {
+        return bootCount;
+    }
+
+    boolean isPassive() {
+        return proxy != null && proxy.isPassive();
+    }
+
+    /** Stops the replica and closes its log, while the process keeps running. */
+    void passivate() throws IOException {
+        world.trace.fault(id, "passivates");
+        Objects.requireNonNull(replica).stop();
+        replica = null;
+        SegmentedLog log = disk.log();
+        disk.onStopped();
+        log.close();
     }
 
     boolean isCorrupted() {
@@ -214,11 +239,24 @@ final class SimulatedMember {
     }
 
     void start() {
-        if (replica != null || staysDown || !machine.mayStart(this) || world.timeline.nowMicros() < bootsUntilMicros) {
+        if (replica != null
+                || isPassive()
+                || staysDown
+                || !machine.mayStart(this)
+                || world.timeline.nowMicros() < bootsUntilMicros) {
             return;
         }
+        bootCount++;
+        open();
+    }
+
+    /** Starts the replica in a running process, unless it has just found itself passive. */
+    void open() {
         startCount++;
         try {
+            if (proxy != null && !proxy.beforeOpen()) {
+                return;
+            }
             disk.open();
         } catch (LogCorruptedException e) {
             onCorruptLog(e);
@@ -245,6 +283,8 @@ final class SimulatedMember {
     void receive(Message message) {
         if (replica != null) {
             replica.receive(message);
+        } else if (proxy != null) {
+            proxy.wakeSoon();
         }
     }
 
@@ -270,7 +310,7 @@ final class SimulatedMember {
             return; // decision 013 gives no guarantee in this case
         }
         LogPosition end = endOfLog();
-        if (replica != null) {
+        if (replica != null || isPassive()) {
             machine.stopProcess(powerLoss);
             if (losesRecords) {
                 endBeforeCrash = end.isAtLeastAsUpToDateAs(endBeforeCrash) ? end : endBeforeCrash;
@@ -289,6 +329,9 @@ final class SimulatedMember {
     }
 
     private boolean end(String reason) {
+        if (proxy != null) {
+            proxy.onProcessEnded();
+        }
         RunningReplica running = replica;
         if (running == null) {
             return false;
@@ -340,6 +383,9 @@ final class SimulatedMember {
     }
 
     void restartLater() {
+        if (proxy != null) {
+            proxy.onProcessEnded();
+        }
         long[] downMicrosMax = {20_000, 800_000, 800_000, world.faults.equals(FaultProfile.NONE) ? 20_000 : 8_000_000};
         world.timeline.after(1_000 + random.nextLong(downMicrosMax[random.nextInt(4)]), this::start);
     }

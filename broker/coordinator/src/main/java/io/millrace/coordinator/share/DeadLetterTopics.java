@@ -76,7 +76,7 @@ public final class DeadLetterTopics {
 
     /** An owner at its fair share still gets dead-letter topics, but no nested ones. */
     private static long partitionsMax(TopicMetadata source, ClusterMetadata cluster) {
-        long total = PartitionLimit.of(cluster.activeBrokers().size());
+        long total = PartitionLimit.of(cluster);
         if (TopicName.deadLetterSource(source.name()).isEmpty()) {
             return source.owner().isEmpty() ? Long.MAX_VALUE : total / 5 * 3;
         }

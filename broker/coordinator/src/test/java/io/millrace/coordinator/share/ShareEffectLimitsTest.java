@@ -69,7 +69,7 @@ class ShareEffectLimitsTest {
     @ParameterizedTest
     @CsvSource({"t,61", "t.dlq,51"})
     void deadLetterTopicIsRefusedAboveTheLimitOfItsOwner(String source, int percent) {
-        TopicMetadata topic = addTopic(source, (int) (PartitionLimit.of(0) * percent / 100));
+        TopicMetadata topic = addTopic(source, (int) (PartitionLimit.of(metadata()) * percent / 100));
 
         var result =
                 new DeadLetterTopics(this::metadata, null).partitionFor(topic).toCompletableFuture();

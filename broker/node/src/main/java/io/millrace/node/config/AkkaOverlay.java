@@ -46,6 +46,7 @@ final class AkkaOverlay {
                 s.redoLogBytes(),
                 s.scrubBytesPerSecond(),
                 s.scrubInterval(),
+                s.passivation(),
                 s.compaction(),
                 s.remoteStorage(),
                 s.logFile(),

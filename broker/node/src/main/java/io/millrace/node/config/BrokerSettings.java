@@ -56,6 +56,7 @@ public record BrokerSettings(
         long redoLogBytes,
         long scrubBytesPerSecond,
         Duration scrubInterval,
+        PassivationSettings passivation,
         CompactionScheduler.Settings compaction,
         RemoteStorage remoteStorage,
         Optional<Path> logFile,

@@ -75,6 +75,10 @@ final class SettingsReader {
                 config.bytes("redo-log-size"),
                 config.bytes("scrub-rate"),
                 config.duration("scrub-interval"),
+                new PassivationSettings(
+                        config.duration("passivation.idle-time"),
+                        config.integer("passivation.active-replicas"),
+                        config.integer("passivation.eager-partitions")),
                 new CompactionScheduler.Settings(
                         config.bytes("compaction.key-table-size"), config.bytes("compaction.throttle")),
                 remoteStorage(),

@@ -14,11 +14,13 @@ import io.millrace.controller.quorum.MetadataStateMachine;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.LiveSettings;
+import io.millrace.node.passivation.ReplicaProxies;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.node.routing.RequestRouter;
 import io.millrace.node.storage.ClusterIdentity;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.partition.hosting.ReplicaContext;
+import io.millrace.partition.hosting.ReplicaOwner;
 import io.millrace.partition.hosting.ReplicaSharding;
 import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.producer.DedupBounds;
@@ -28,6 +30,7 @@ import io.millrace.partition.replica.ReplicaSpec;
 import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.replica.api.SegmentPolicy;
 import io.millrace.partition.routing.PeerRouter;
@@ -52,6 +55,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
@@ -59,13 +63,13 @@ import java.util.stream.Collectors;
  * The factory and router for replicas. Local partitions run as sharded entities. The metadata replica is a plain actor,
  * because the Akka cluster depends on it. Messages for other brokers use the peer connections. Thread-safe.
  */
-public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalReplicas {
+public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalReplicas, ReplicaProxies.Host {
     public static final long GROUPS_SEGMENT_BYTES = 4 << 20;
 
     /** The largest segment of the scheduler's payloads, which are not replayed. */
     public static final long PAYLOAD_SEGMENT_BYTES = 64 << 20;
 
-    private static final String SERVICE = "replica";
+    private static final String SERVICE = ReplicaProxies.SERVICE;
     private static final int METADATA_PROPOSALS_MAX = 1_000;
     /** The number of segments in a metadata log of maximum size. The log is truncated by whole segments. */
     private static final int METADATA_SEGMENTS = 4;
@@ -75,12 +79,13 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
     private final DataDirectory directory;
     private final MetadataView view;
     private final BrokerLiveness liveness;
-    private final ActorRef<LeaderObserved> observer;
+    private final Consumer<LeaderObserved> observer;
     private final PeerConnections peers;
     private final BrokerTiering tiering;
     private final PeerMessaging messaging;
     private final ActorRef<ReplicaMessage> metadataReplica;
     private final ReplicaSharding sharding;
+    private final ReplicaProxies proxies;
     private final ElectionLimiter elections;
     private final ReplicaOpenQueue openQueue = new ReplicaOpenQueue();
 
@@ -91,20 +96,18 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
      */
     public LocalReplicaHost(
             ActorContext<?> parent,
-            LiveSettings live,
+            ReplicaProxies.Services services,
             DataDirectory directory,
-            MetadataView view,
             BrokerLiveness liveness,
-            ActorRef<LeaderObserved> observer,
             PeerConnections peers,
             BrokerTiering tiering,
             Function<PeerRouter, ReplicaContext> contextFor) {
+        this.live = services.settings();
         this.settings = live.get();
-        this.live = live;
         this.directory = directory;
-        this.view = view;
+        this.view = services.metadata();
         this.liveness = liveness;
-        this.observer = observer;
+        this.observer = services.observer();
         this.peers = peers;
         this.tiering = tiering;
         this.messaging = PeerMessaging.of(parent.getSystem());
@@ -113,6 +116,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
         this.metadataReplica = parent.spawn(
                 metadataHost(context), "metadata", DispatcherSelector.fromConfig(RaftContext.METADATA_DISPATCHER));
         this.sharding = new ReplicaSharding(parent.getSystem(), settings.brokerId(), id -> behaviorOf(id, context));
+        this.proxies = new ReplicaProxies(parent, this, services, context, peers.self());
         messaging.registerAll(
                 SERVICE,
                 ReplicaMessage.class,
@@ -123,6 +127,30 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
 
     public ActorRef<ReplicaMessage> metadataReplica() {
         return metadataReplica;
+    }
+
+    public ReplicaProxies proxies() {
+        return proxies;
+    }
+
+    /** Makes the running replicas save their producer state, so that they need not replay their logs after a restart. */
+    public void saveState() {
+        sharding.broadcast(PartitionControl.SaveState.INSTANCE);
+    }
+
+    @Override
+    public boolean sendToEntity(ReplicaId id, ReplicaMessage message) {
+        return sharding.send(id, message);
+    }
+
+    @Override
+    public void onFoundPassive(ReplicaId id) {
+        openQueue.onStarted(id);
+    }
+
+    /** The coordinators of internal topics need their replicas at all times. */
+    private static boolean hasProxy(ReplicaId id) {
+        return !id.isMetadata() && !TopicName.isInternal(id.topic());
     }
 
     public ReplicaOpenQueue openQueue() {
@@ -138,6 +166,8 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
     public boolean send(ReplicaId to, ReplicaMessage message) {
         if (to.brokerId() != settings.brokerId()) {
             return sendToPeer(to, message);
+        } else if (hasProxy(to)) {
+            return proxies.send(to, message);
         } else if (message instanceof PartitionCommand.GetStatus request && openQueue.isWaiting(to)) {
             // A health check asks all replicas, and must not start them.
             PendingStatusRequests.respond(request, PartitionStatus.notRunning(to, "RECOVERING", null, 0));
@@ -171,7 +201,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                         .topic(partition.topic())
                         .filter(topic -> topic.id() == partition.topicId() && isAssignedLocally(topic, id))
                         .isPresent()
-                && sharding.sendDirectly(id, command);
+                && (hasProxy(id) ? proxies.send(id, command) : sharding.sendDirectly(id, command));
     }
 
     /** Starts a partition's replicas on all brokers, unless they are running. */
@@ -229,13 +259,22 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
         });
     }
 
-    private Optional<Behavior<ReplicaMessage>> behaviorOf(ReplicaId id, ReplicaContext context) {
+    @Override
+    public Optional<TopicMetadata> topicIfHosted(ReplicaId id) {
         return view.current()
                 .topic(id.topic())
-                .filter(topic -> topic.id() == id.topicId() && isAssignedLocally(topic, id) && isDirectoryRegistered())
+                .filter(topic -> topic.id() == id.topicId() && isAssignedLocally(topic, id) && isDirectoryRegistered());
+    }
+
+    private Optional<ReplicaOwner> ownerOfStarting(ReplicaId id) {
+        return hasProxy(id) ? proxies.onEntityStarting(id) : Optional.of(observer::accept);
+    }
+
+    private Optional<Behavior<ReplicaMessage>> behaviorOf(ReplicaId id, ReplicaContext context) {
+        return topicIfHosted(id)
                 // Start a sole replica only from current metadata, because it will elect itself.
                 .filter(topic -> view.caughtUp() || otherReplicaCount(topic, id) > 0)
-                .map(topic -> {
+                .flatMap(topic -> ownerOfStarting(id).map(owner -> {
                     openQueue.onStarted(id);
                     return PartitionActor.create(
                             () -> spec(id, latest(topic)),
@@ -244,8 +283,8 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                                     ? () -> ClusterRole.INITIAL
                                     : () -> view.current().role(),
                             contextOf(topic, context),
-                            observer);
-                });
+                            owner);
+                }));
     }
 
     /**
@@ -273,16 +312,21 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                 : context;
     }
 
-    private ReplicaSpec spec(ReplicaId id, TopicMetadata topic) {
+    /** This also holds for a replica that was reassigned away and back, whose journal still has its hard state. */
+    @Override
+    public boolean isBootstrapMember(ReplicaId id, TopicMetadata topic) {
+        return topic.bootstrapReplicas(id.partition()).contains(id.brokerId())
+                && topic.replicas(id.partition()).contains(id.brokerId())
+                && topic.createdAt(id.partition()) > directory.registeredAt();
+    }
+
+    @Override
+    public ReplicaSpec spec(ReplicaId id, TopicMetadata topic) {
         TopicSettings topicSettings = TopicSettings.of(topic.effectiveSettings());
         return new ReplicaSpec(
                 id,
                 topic.bootstrapReplicas(id.partition()),
-                // This also holds for a replica that was reassigned away and back. That is safe, because its journal
-                // still has its hard state.
-                topic.bootstrapReplicas(id.partition()).contains(id.brokerId())
-                        && topic.replicas(id.partition()).contains(id.brokerId())
-                        && topic.createdAt(id.partition()) > directory.registeredAt(),
+                isBootstrapMember(id, topic),
                 otherReplicaCount(topic, id),
                 // A lost decision could leave a transaction committed in only some of its partitions.
                 topic.hasInternalName() && !topic.name().equals(TopicName.GROUPS)
@@ -348,6 +392,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
         return ReplicaSupervisor.create(
                 context.monotonicMillis(),
                 () -> {}, // the metadata replica is never deleted
+                observed -> {},
                 lifecycle -> MetadataReplica.create(
                         settings.brokerId(),
                         identity.initialVoters(),

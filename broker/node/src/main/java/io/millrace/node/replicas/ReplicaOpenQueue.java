@@ -91,6 +91,7 @@ public final class ReplicaOpenQueue {
         return !started.contains(replica) && queued.contains(replica);
     }
 
+    /** Records that a replica runs or is passive, and so takes no place. */
     synchronized void onStarted(ReplicaId replica) {
         started.add(replica);
     }

@@ -18,9 +18,12 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,6 +35,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A higher term always supersedes a lower one. A term has one leader, whose claims arrive in the order in which its
  * broker sent them. The last writer of the highest term therefore wins, regardless of the order between brokers.
+ *
+ * <p>The exception is a passive partition, whose replicas are all advertised with the term of the last leader. When one
+ * takes over from another, their messages can arrive in either order. The first claim stays until it is withdrawn.
  *
  * <p>The directory is only a hint, and safety never depends on it. A replica that is not the leader rejects the
  * request.
@@ -100,6 +106,9 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     private final Map<PartitionKey, Leader> leaders;
     /** The last claim of each local replica that has led. Withdrawals stay, because a peer may have missed them. */
     private final Map<PartitionKey, Claim> ownClaims = new HashMap<>();
+
+    /** The claims of other brokers than the known leader's, in the same term, by partition and broker. */
+    private final Map<PartitionKey, NavigableMap<Integer, Leader>> rivals = new HashMap<>();
 
     private Map<Integer, ActorRef<Command>> directories = Map.of();
     private final List<ActorRef<LeaderChanged>> subscribers = new ArrayList<>();
@@ -177,8 +186,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
             Claim withdrawal = new Claim(claim.topicId(), claim.partition(), claim.term(), brokerId, null, List.of());
             ownClaims.put(key, withdrawal);
             sendToPeers(withdrawal);
-            if (isKnownToLeadIn(claim.term(), key)) {
-                leaders.put(key, new Leader(claim.term(), OptionalInt.empty(), null));
+            if (isKnownToLeadIn(claim.term(), key) && removeClaim(key, claim.term(), brokerId)) {
                 notifySubscribers(key);
             }
         }
@@ -195,9 +203,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
             return this; // The sender repeats the batch.
         }
         for (Claim claim : message.claims()) {
-            OptionalInt broker = claim.ref() == null ? OptionalInt.empty() : OptionalInt.of(claim.brokerId());
-            if (claim.brokerId() != brokerId
-                    && merge(claim.key(), new Leader(claim.term(), broker, claim.ref(), claim.inSync()))) {
+            if (claim.brokerId() != brokerId && apply(claim)) {
                 notifySubscribers(claim.key());
             }
         }
@@ -205,12 +211,43 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         return this;
     }
 
+    private boolean apply(Claim claim) {
+        return claim.ref() == null
+                ? removeClaim(claim.key(), claim.term(), claim.brokerId())
+                : merge(
+                        claim.key(),
+                        new Leader(claim.term(), OptionalInt.of(claim.brokerId()), claim.ref(), claim.inSync()));
+    }
+
+    /** Removes a broker's claim, and returns whether that has changed the partition's leader. */
+    private boolean removeClaim(PartitionKey key, long term, int broker) {
+        Leader none = new Leader(term, OptionalInt.empty(), null);
+        if (!isKnownToLeadIn(term, key)) {
+            return merge(key, none);
+        }
+        NavigableMap<Integer, Leader> others = Objects.requireNonNullElseGet(rivals.remove(key), TreeMap::new);
+        others.remove(broker);
+        boolean wasLeader = Objects.requireNonNull(leaders.get(key)).broker().equals(OptionalInt.of(broker));
+        if (wasLeader) {
+            leaders.put(key, others.isEmpty() ? none : others.pollFirstEntry().getValue());
+        }
+        if (!others.isEmpty()) {
+            rivals.put(key, others);
+        }
+        return wasLeader;
+    }
+
     private boolean merge(PartitionKey key, Leader leader) {
         Leader known = leaders.get(key);
         if (known != null && known.term() > leader.term()) {
             return false;
+        } else if (known == null || known.term() < leader.term()) {
+            rivals.remove(key);
+        } else if (known.readyRef() != null && !known.broker().equals(leader.broker())) {
+            rivals.computeIfAbsent(key, any -> new TreeMap<>())
+                    .put(leader.broker().orElseThrow(), leader);
+            return false;
         }
-
         leaders.put(key, leader);
         return !leader.equals(known);
     }
@@ -231,8 +268,8 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
 
     private void forgetLeadersOn(int broker) {
         leaders.forEach((key, leader) -> {
-            if (leader.broker().equals(OptionalInt.of(broker))) {
-                leaders.put(key, new Leader(leader.term(), OptionalInt.empty(), null));
+            if ((leader.broker().equals(OptionalInt.of(broker)) || rivals.containsKey(key))
+                    && removeClaim(key, leader.term(), broker)) {
                 notifySubscribers(key);
             }
         });
@@ -257,6 +294,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
 
     private Behavior<Command> onRemoveTopics(RemoveTopics message) {
         ownClaims.keySet().removeIf(key -> message.topicIds().contains(key.topicId()));
+        rivals.keySet().removeIf(key -> message.topicIds().contains(key.topicId()));
         leaders.keySet().removeIf(key -> {
             boolean deleted = message.topicIds().contains(key.topicId());
             if (deleted) {

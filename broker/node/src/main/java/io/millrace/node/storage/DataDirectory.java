@@ -132,7 +132,10 @@ public final class DataDirectory implements AutoCloseable {
         FileChannel lock = lock(path);
         try {
             DataDirectory directory = new DataDirectory(path, lock, read(path).orElseThrow());
-            RedoReplay.run(directory.redoLog(), directory.logsWithRedo(), ReplicaTable.read(FileStorage.in(path)));
+            try (ReplicaTable table = ReplicaTable.read(FileStorage.in(path))) {
+                table.clearSummaries(); // The caller may change any log.
+                RedoReplay.run(directory.redoLog(), directory.logsWithRedo(), table);
+            }
             return directory;
         } catch (IOException | RuntimeException e) {
             closeQuietly(lock);

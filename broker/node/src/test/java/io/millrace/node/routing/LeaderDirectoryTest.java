@@ -181,6 +181,31 @@ class LeaderDirectoryTest {
     }
 
     @Test
+    void secondClaimOfATermAppliesWhenTheFirstIsWithdrawn() {
+        observe(3, OptionalInt.of(SELF), localRef);
+        claim(3, remoteRef);
+        sync();
+        assertThat(view.leaderOf(PARTITION).orElseThrow().readyRef()).isEqualTo(localRef);
+
+        observe(3, OptionalInt.empty(), null);
+        sync();
+        assertThat(view.leaderOf(PARTITION).orElseThrow().readyRef()).isEqualTo(remoteRef);
+    }
+
+    @Test
+    void withdrawnSecondClaimNeverApplies() {
+        claim(3, remoteRef);
+        observe(3, OptionalInt.of(SELF), localRef);
+        observe(3, OptionalInt.empty(), null);
+        sync();
+        assertThat(view.leaderOf(PARTITION).orElseThrow().readyRef()).isEqualTo(remoteRef);
+
+        register(KIT.createTestProbe());
+        sync();
+        assertThat(view.readyLeaderOf(PARTITION)).isEmpty();
+    }
+
+    @Test
     void deletedTopicIsRemoved() {
         claim(3, remoteRef);
 

@@ -22,8 +22,7 @@ public final class PartitionShares {
 
     /** Counts the partitions of all topics. */
     public static Capacity of(ClusterMetadata metadata) {
-        Capacity partitions = new Capacity(
-                "partitions", PartitionLimit.of(metadata.activeBrokers().size()));
+        Capacity partitions = new Capacity("partitions", PartitionLimit.of(metadata));
         metadata.topics()
                 .values()
                 .forEach(topic -> partitions.add(Owner.ofAccount(topic.owner()), topic.partitionCount()));

@@ -376,6 +376,8 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
             return null;
         } else if (maxBytes == 0) {
             return fetched(LogSlice.EMPTY, at);
+        } else if (leader.isPassive()) {
+            return null;
         }
         LogSlice slice = LogSlice.from(leader.log().readCached(offset, at.commitIndex(), maxBytes), offset, maxBytes);
         if (slice.recordCount(0) == 0

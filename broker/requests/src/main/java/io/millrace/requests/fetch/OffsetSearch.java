@@ -87,7 +87,10 @@ record OffsetSearch(
 
     /** Reads the epoch from the record's batch. It stays unknown if that fails, for example after retention. */
     private CompletionStage<Found> withEpoch(long offset, long timestampMillis) {
-        if (offset < localStartOffset()) { // The epoch is optional, so it is not worth a download.
+        if (offset < localStartOffset()
+                || leader.get()
+                        .filter(LoadMeter::isPassive)
+                        .isPresent()) { // The epoch is optional, so it is not worth a download or a wake-up.
             return CompletableFuture.completedFuture(new Found(offset, timestampMillis, -1, null));
         }
         // Every new consumer asks for the same first offset, and each lookup would load a whole batch.

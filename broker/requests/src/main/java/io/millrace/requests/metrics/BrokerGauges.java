@@ -10,6 +10,7 @@ import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.coordinator.group.GroupLagCache;
 import io.millrace.node.config.DiskReserve;
+import io.millrace.node.passivation.ReplicaProxies;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.storage.DiskReport;
@@ -49,6 +50,7 @@ public final class BrokerGauges {
             IntSupplier consumeStreams,
             LongSupplier cacheBytes,
             OpenLogs logs,
+            ReplicaProxies proxies,
             LedPartitions led,
             DiskReserve diskReserve,
             DiskReport disk,
@@ -186,6 +188,13 @@ public final class BrokerGauges {
                 "millrace.replicas",
                 "Replicas on this broker with an open log, including the metadata replica.",
                 () -> sources.logs().count());
+        gauge(
+                "millrace.replicas.passive",
+                "Replicas on this broker that have stopped because they are idle.",
+                sources.proxies()::passiveCount);
+        FunctionCounter.builder("millrace.replica.wakeups", sources.proxies(), ReplicaProxies::wakeUpCount)
+                .description("Passive replicas on this broker that have started again.")
+                .register(registry);
     }
 
     private void health() {
@@ -255,7 +264,10 @@ public final class BrokerGauges {
         groupLags.update(sources.groupLags().latest());
         Map<String, ?> existing = sources.metadata().current().topics();
         Map<String, Long> bytesByLabel = new TreeMap<>();
-        sources.logs().sizeBytesBy(member -> ReplicaId.of(member).topic()).forEach((topic, bytes) -> {
+        Map<String, Long> bytesByTopic =
+                sources.logs().sizeBytesBy(member -> ReplicaId.of(member).topic());
+        sources.proxies().forEachPassive((replica, bytes) -> bytesByTopic.merge(replica.topic(), bytes, Long::sum));
+        bytesByTopic.forEach((topic, bytes) -> {
             if (existing.containsKey(topic)) { // a log may outlive its topic for a moment
                 topics.of(topic);
             }

@@ -89,6 +89,11 @@ public final class ReplicaSharding {
         return true;
     }
 
+    /** Sends a message to each running replica. */
+    public void broadcast(ReplicaMessage message) {
+        entities.values().forEach(entity -> entity.tell(message));
+    }
+
     /** The interceptor that keeps an entity in {@link #entities} while it runs. */
     private final class Registration extends BehaviorSignalInterceptor<ReplicaMessage> {
         private final ReplicaId id;

@@ -1,6 +1,7 @@
 package io.millrace.partition.hosting;
 
 import akka.actor.typed.Behavior;
+import akka.actor.typed.PostStop;
 import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
@@ -17,6 +18,7 @@ import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -35,12 +37,20 @@ public final class Scrubber extends AbstractBehavior<Scrubber.Command> {
 
     public sealed interface Command {}
 
+    /** The log of a passive replica. */
+    @FunctionalInterface
+    public interface PassiveLog {
+        /** Opens the log for reading, or returns empty if that fails or the replica has woken. Blocks. */
+        Optional<OpenLog> open();
+    }
+
     private enum Next implements Command {
         INSTANCE
     }
 
     private final TimerScheduler<Command> timers;
     private final OpenLogs logs;
+    private final Iterable<PassiveLog> passiveLogs;
     private final long bytesPerSecond;
     private final Duration interval;
 
@@ -49,6 +59,8 @@ public final class Scrubber extends AbstractBehavior<Scrubber.Command> {
 
     private Optional<OpenLog> open = Optional.empty();
     private long nextIndex;
+    /** The rest of the passive logs, which a pass reads last. Null while it reads those of running replicas. */
+    private @Nullable Iterator<PassiveLog> passive;
 
     /** The compacted log that is being read. It is read before the entries. */
     private @Nullable CompactedLogSummary compacted;
@@ -61,20 +73,23 @@ public final class Scrubber extends AbstractBehavior<Scrubber.Command> {
      * @param bytesPerSecond the read rate; must be positive
      * @param interval the pause before each pass
      */
-    public static Behavior<Command> create(OpenLogs logs, long bytesPerSecond, Duration interval) {
-        return Behaviors.setup(context ->
-                Behaviors.withTimers(timers -> new Scrubber(context, timers, logs, bytesPerSecond, interval)));
+    public static Behavior<Command> create(
+            OpenLogs logs, Iterable<PassiveLog> passiveLogs, long bytesPerSecond, Duration interval) {
+        return Behaviors.setup(context -> Behaviors.withTimers(
+                timers -> new Scrubber(context, timers, logs, passiveLogs, bytesPerSecond, interval)));
     }
 
     private Scrubber(
             ActorContext<Command> context,
             TimerScheduler<Command> timers,
             OpenLogs logs,
+            Iterable<PassiveLog> passiveLogs,
             long bytesPerSecond,
             Duration interval) {
         super(context);
         this.timers = timers;
         this.logs = logs;
+        this.passiveLogs = passiveLogs;
         this.bytesPerSecond = bytesPerSecond;
         this.interval = interval;
         timers.startSingleTimer(Next.INSTANCE, interval);
@@ -82,14 +97,21 @@ public final class Scrubber extends AbstractBehavior<Scrubber.Command> {
 
     @Override
     public Receive<Command> createReceive() {
-        return newReceiveBuilder().onMessageEquals(Next.INSTANCE, this::onNext).build();
+        return newReceiveBuilder()
+                .onMessageEquals(Next.INSTANCE, this::onNext)
+                .onSignal(PostStop.class, signal -> {
+                    open.ifPresent(this::closeIfPassive);
+                    return this;
+                })
+                .build();
     }
 
     private Behavior<Command> onNext() {
         if (open.isEmpty()) {
-            open = logs.after(replica);
+            open = nextLog();
             if (open.isEmpty()) {
                 replica = "";
+                passive = null;
                 timers.startSingleTimer(Next.INSTANCE, interval);
                 return this;
             }
@@ -98,9 +120,34 @@ public final class Scrubber extends AbstractBehavior<Scrubber.Command> {
             compacted = open.get().log().compacted().summary().orElse(null);
             compactedPosition = 0;
         }
-        long bytes = Math.max(CHUNK_BYTES_MIN, readChunk(open.get()));
+        OpenLog current = open.get();
+        long bytes = Math.max(CHUNK_BYTES_MIN, readChunk(current));
+        if (open.isEmpty()) {
+            closeIfPassive(current);
+        }
         timers.startSingleTimer(Next.INSTANCE, Duration.ofNanos(bytes * 1_000_000_000 / bytesPerSecond));
         return this;
+    }
+
+    private Optional<OpenLog> nextLog() {
+        Optional<OpenLog> next = passive == null ? logs.after(replica) : Optional.empty();
+        if (next.isEmpty() && passive == null) {
+            passive = passiveLogs.iterator();
+        }
+        while (next.isEmpty() && passive != null && passive.hasNext()) {
+            next = passive.next().open();
+        }
+        return next;
+    }
+
+    private void closeIfPassive(OpenLog finished) {
+        try {
+            if (passive != null) {
+                finished.log().abandon();
+            }
+        } catch (IOException e) {
+            getContext().getLog().warn("Cannot close the log of {}", finished.member(), e);
+        }
     }
 
     /** Skips the rest of a file that was replaced. The cleaner or the leader has then just verified its contents. */

@@ -15,8 +15,8 @@ public final class LedPartitions {
         meters.put(replica, meter);
     }
 
-    public void remove(ReplicaId replica) {
-        meters.remove(replica);
+    public void remove(ReplicaId replica, LoadMeter meter) {
+        meters.remove(replica, meter);
     }
 
     public Optional<LoadMeter> find(ReplicaId replica) {

@@ -32,11 +32,23 @@ public final class LoadMeter {
     private final AtomicLong uploadedEndOffset = new AtomicLong(-1);
     private final RemoteReadFailures remoteFailures = new RemoteReadFailures(System::nanoTime);
 
+    /** The size of a passive replica's log. */
+    private volatile long passiveBytes;
+
     public PublishedOffsets offsets() {
         return offsets;
     }
 
-    /** Returns the log, which is open once offsets have been published. */
+    /** Returns whether the published offsets are those of a passive replica, which has no open log. */
+    public boolean isPassive() {
+        return log == null;
+    }
+
+    public void setPassiveBytes(long sizeBytes) {
+        passiveBytes = sizeBytes;
+    }
+
+    /** Returns the log, which is open once offsets have been published, unless the replica {@link #isPassive}. */
     public ReplicaLog log() {
         return Objects.requireNonNull(log);
     }
@@ -104,7 +116,7 @@ public final class LoadMeter {
     /** Returns the size of the log. */
     public long sizeBytes() {
         ReplicaLog opened = log;
-        return opened == null ? 0 : opened.sizeBytes();
+        return opened == null ? passiveBytes : opened.sizeBytes();
     }
 
     /** Returns the number of other members not known to have everything that was committed a second ago. */

@@ -1,6 +1,7 @@
 package io.millrace.partition.replica;
 
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.hosting.ReplicaOwner;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.replica.api.LeaderObserved;
@@ -12,25 +13,28 @@ import java.util.Optional;
 final class LeadershipReporter {
     private final ReplicaState state;
     private final ActorRef<PartitionCommand> self;
-    private final ActorRef<LeaderObserved> observer;
+    private final ReplicaOwner owner;
     private final LedPartitions ledPartitions;
     private final LoadMeter load;
     private List<Integer> inSync = List.of();
 
     LeadershipReporter(
-            ReplicaState state,
-            ActorRef<PartitionCommand> self,
-            ActorRef<LeaderObserved> observer,
-            LedPartitions ledPartitions) {
+            ReplicaState state, ActorRef<PartitionCommand> self, ReplicaOwner owner, LedPartitions ledPartitions) {
         this.state = state;
         this.load = state.load();
         this.self = self;
-        this.observer = observer;
+        this.owner = owner;
         this.ledPartitions = ledPartitions;
     }
 
     LoadMeter load() {
         return load;
+    }
+
+    boolean campaignsAtOnce() {
+        ReplicaSpec spec = state.spec();
+        return owner.campaignsAtOnce(spec.isBootstrapMember()
+                && spec.bootstrapBrokers().get(0) == spec.id().brokerId());
     }
 
     void reportOffsets() {
@@ -47,13 +51,13 @@ final class LeadershipReporter {
     }
 
     void withdrawLoad() {
-        ledPartitions.remove(state.id());
+        ledPartitions.remove(state.id(), load);
     }
 
     /** Reports the current term and leader. The report carries this replica's address only while it is serving. */
     void reportLeader() {
         Optional<ActorRef<PartitionCommand>> address = state.isServing() ? Optional.of(self) : Optional.empty();
-        observer.tell(new LeaderObserved(
+        owner.onLeaderObserved(new LeaderObserved(
                 state.id(), state.term(), state.leader(), address, state.isServing() ? inSync : List.of()));
     }
 

@@ -80,6 +80,10 @@ public final class LeadershipTransfer {
         }
     }
 
+    boolean isInProgress() {
+        return currentRequest != null;
+    }
+
     public void on(Internal event) {
         remainingTargets.removeIf(broker -> !running.test(broker));
         TransferLeadership request = currentRequest;

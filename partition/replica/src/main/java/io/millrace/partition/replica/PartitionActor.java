@@ -13,10 +13,11 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.japi.function.Function;
+import io.millrace.partition.hosting.PassivationCheck;
 import io.millrace.partition.hosting.ReplicaContext;
+import io.millrace.partition.hosting.ReplicaOwner;
 import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.producer.ManifestPointer;
-import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionCommand.CancelFetch;
 import io.millrace.partition.replica.api.PartitionCommand.Fetch;
@@ -26,6 +27,7 @@ import io.millrace.partition.replica.api.PartitionCommand.Produce;
 import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.ReplicaSummary;
 import io.millrace.partition.replica.compaction.CompactionCheck;
 import io.millrace.partition.replica.compaction.FrequentCheck;
 import io.millrace.partition.replica.compaction.ReplicaCompaction;
@@ -43,9 +45,11 @@ import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.leader.RaftStatus;
 import io.millrace.raft.log.LogClosedException;
 import io.millrace.raft.log.LogCorruption;
+import io.millrace.raft.log.cache.OpenLogs;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.OutOfSpace;
+import io.millrace.raft.log.table.LogBound;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.runtime.RaftActor;
@@ -80,6 +84,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
     private record RaftStatusReceived(RaftStatus status) implements ReplicaMessage {}
 
+    private record RaftPassivated(Optional<ReplicaSummary> summary) implements ReplicaMessage {}
+
     private enum RetryOpen implements ReplicaMessage {
         INSTANCE
     }
@@ -88,6 +94,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private final Supplier<ReplicaSpec> latestSpec;
     private final ReplicaSupervisor.InstanceContext supervision;
     private final Disk disk;
+    private final ReplicaOwner owner;
+    private final OpenLogs openLogs;
     private final long defaultSegmentBytes;
     private final ActorRef<RaftCommand> raft;
 
@@ -105,6 +113,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private final LeadershipTransfer leadershipTransfer;
     private final StatusReporter status;
     private final RaftEventHandler eventHandler;
+    private final IdleDetector idleness;
 
     private boolean deleting;
     /** Whether a new replica actor replaces this one once the Raft member has stopped. */
@@ -112,20 +121,25 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
     private boolean raftStopped;
 
+    /** The check for which the Raft member has been asked to stop, unless it has refused. */
+    private @Nullable PassivationCheck passivating;
+    /** Present once the Raft member has agreed. */
+    private @Nullable ReplicaSummary summary;
+
     /**
      * Creates a supervised replica, which is restarted whenever it has to reopen its log.
      *
      * @param spec supplies the current specification; called at each start and on {@link PartitionControl.Reconfigure}
      * @param settings supplies the current settings; called at each start, and at each use of a dynamic setting
      * @param clusterRole supplies the role in this broker's metadata; called for each write
-     * @param observer the actor on this broker that is notified of leader changes
+     * @param owner is notified of leader changes and of the replica's lifecycle
      */
     public static Behavior<ReplicaMessage> create(
             Supplier<ReplicaSpec> spec,
             Supplier<PartitionSettings> settings,
             Supplier<ClusterRole> clusterRole,
             ReplicaContext context,
-            ActorRef<LeaderObserved> observer) {
+            ReplicaOwner owner) {
         ReplicaId id = spec.get().id();
         return ReplicaSupervisor.create(
                 context.monotonicMillis(),
@@ -133,8 +147,9 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                     context.disk().delete(id);
                     context.openLogs().onDeleted(id);
                 },
-                supervision -> Behaviors.setup(actor -> Behaviors.withTimers(timers -> new PartitionActor(
-                        actor, timers, spec, settings, clusterRole, supervision, context, observer))));
+                owner,
+                supervision -> Behaviors.setup(actor -> Behaviors.withTimers(timers ->
+                        new PartitionActor(actor, timers, spec, settings, clusterRole, supervision, context, owner))));
     }
 
     private PartitionActor(
@@ -145,7 +160,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
             Supplier<ClusterRole> clusterRole,
             ReplicaSupervisor.InstanceContext supervision,
             ReplicaContext context,
-            ActorRef<LeaderObserved> observer) {
+            ReplicaOwner owner) {
         super(actor);
         ReplicaSpec spec = latestSpec.get();
         PartitionSettings settings = latestSettings.get();
@@ -153,6 +168,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         this.latestSpec = latestSpec;
         this.supervision = supervision;
         this.disk = context.disk();
+        this.owner = owner;
+        this.openLogs = context.openLogs();
         this.defaultSegmentBytes = context.log().segmentBytes();
         AtomicLong logStartOffset = new AtomicLong();
         AtomicReference<@Nullable ManifestPointer> manifest = new AtomicReference<>();
@@ -174,7 +191,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 context.wallClockMillis());
 
         this.evictor = new ProducerEvictor(actor.getSelf(), state, raft, producerState, admission, context);
-        this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), observer, context.ledPartitions());
+        this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), owner, context.ledPartitions());
         this.writes = new WriteHandler(
                 state, settings, timers, raft, admission, disk, context.metrics(), leadership.load(), clusterRole);
         this.reads = new ReadHandler(
@@ -197,6 +214,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 eventQueue,
                 new RaftEventHandler.Listeners(
                         producerState, evictor, writes, reads, retention, tiering, reassignment, leadership));
+        this.idleness = new IdleDetector(state, retention, compaction, context.monotonicMillis());
         retention.subscribe();
         subscribeToFrequentChecks(spec);
     }
@@ -257,7 +275,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(PartitionCommand.Coordinate.class, handle(this::onCoordinate))
                 .onMessage(PartitionCommand.DeleteRecordsBefore.class, handle(retention::truncateBefore))
                 .onMessage(PartitionCommand.DeleteRecords.class, handle(retention::deleteRecords))
-                .onMessage(Fetch.class, handle(reads::read))
+                .onMessage(Fetch.class, handle(this::onFetch))
                 .onMessage(CancelFetch.class, handle(reads::cancel))
                 .onMessage(GetOffsets.class, handle(reads::read))
                 .onMessage(ReadHandler.Internal.class, handle(reads::on))
@@ -281,6 +299,11 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(ReplicaCompaction.Finished.class, handle(compaction::onFinished))
                 .onMessageEquals(PartitionControl.Reconfigure.INSTANCE, this::onReconfigure)
                 .onMessage(PartitionControl.Reassign.class, handle(this::onReassign))
+                .onMessage(PassivationCheck.class, withLatestSpec(this::onPassivationCheck))
+                .onMessage(RaftPassivated.class, handle(this::onRaftPassivated))
+                .onMessage(PartitionControl.SaveState.class, handle(save -> onSaveState()))
+                .onMessage(
+                        PartitionControl.ReportCorruption.class, handle(found -> state.onCorruption(found.problem())))
                 // A message from the leader may have started this replica before the broker knew the current settings.
                 .onMessageEquals(ReplicaMessage.Open.INSTANCE, this::onReconfigure)
                 .onMessageEquals(ReplicaMessage.Delete.INSTANCE, this::onDelete)
@@ -318,6 +341,15 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
     private void onPeerMessage(ReplicaMessage.PeerMessage message) {
         sendIfRunning(new RaftCommand.Deliver(message.message()));
+    }
+
+    /** A fetch that skips empty batches sends itself again, and so can arrive after the decision to passivate. */
+    private void onFetch(Fetch fetch) {
+        if (passivating != null) {
+            owner.onReturned(fetch);
+        } else {
+            reads.read(fetch);
+        }
     }
 
     private void onReassign(PartitionControl.Reassign request) {
@@ -456,6 +488,68 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         return this;
     }
 
+    private void onSaveState() {
+        if (!state.isStopped()) {
+            producerState.saveBeforeStop();
+        }
+    }
+
+    private void onPassivationCheck(PassivationCheck check) {
+        if (!isIdle(check)) {
+            owner.onChecked(check, Optional.empty());
+        } else if (check.stopAt().isEmpty()) {
+            raft.tell(new RaftCommand.CheckIdle(state.commitIndex(), false, idle -> owner.onChecked(check, idle)));
+        } else {
+            passivating = check;
+            reads.drainDelayedFetches(owner::onReturned);
+            var summarize = idleness.summarize(check.cleanup().nowMillis());
+            ActorRef<ReplicaMessage> self = getContext().getSelf();
+            raft.tell(new RaftCommand.CheckIdle(
+                    state.commitIndex(), true, idle -> self.tell(new RaftPassivated(idle.map(summarize)))));
+        }
+    }
+
+    private boolean isIdle(PassivationCheck check) {
+        if (state.isStopped() || !state.isOpen() || !idleness.isUnusedFor(check.idleMillis())) {
+            return false;
+        }
+        long nowMillis = check.cleanup().nowMillis();
+        // The periodic checks may be minutes away, and the replica cannot passivate until their work is done.
+        onFrequentCheck(new FrequentCheck(check.cleanup()));
+        return check.stopAt()
+                        .filter(position -> position.index() != state.commitIndex())
+                        .isEmpty()
+                && !writes.hasPendingWrites()
+                && !reads.isBusy()
+                && !leadershipTransfer.isInProgress()
+                && idleness.hasNoWork(nowMillis, disk.space());
+    }
+
+    private void onRaftPassivated(RaftPassivated result) {
+        if (state.isStopped() || result.summary().isEmpty()) {
+            refusePassivation();
+            return;
+        }
+        summary = result.summary().orElseThrow();
+        producerState.saveBeforeStop();
+        leadership.withdrawLoad();
+        state.stop("the replica is passive");
+    }
+
+    private void refusePassivation() {
+        if (passivating != null) {
+            owner.onChecked(passivating, Optional.empty());
+            passivating = null;
+        }
+    }
+
+    private Behavior<ReplicaMessage> passivate(ReplicaSummary closed) {
+        LogBound row = openLogs.boundOf(state.id());
+        supervision.supervisor().tell(new ReplicaSupervisor.Passivated(() -> Optional.of(closed)
+                .filter(it -> row.setSummary(it.raft().last(), it.toBytes()))));
+        return Behaviors.stopped();
+    }
+
     private Behavior<ReplicaMessage> onDelete() {
         if (raftStopped) {
             return Behaviors.stopped(); // The replica failed earlier. The supervisor deletes its files.
@@ -479,7 +573,9 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         if (deleting) {
             return Behaviors.stopped();
         }
-        if (restarting) {
+        if (summary != null) {
+            return passivate(summary);
+        } else if (restarting) {
             requestRestart();
         } else {
             fail(reason);
@@ -550,6 +646,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         retention.abandonProposed();
         tiering.abandon();
         status.onStopped();
+        refusePassivation();
         if (!deleting) { // The broker no longer tracks the leaders of a deleted topic.
             leadership.reportLeader();
         }

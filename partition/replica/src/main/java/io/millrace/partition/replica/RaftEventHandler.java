@@ -131,9 +131,7 @@ final class RaftEventHandler {
         started.start().ifPresent(state::startFrom);
         state.skipRecordsThatAreNotStored();
         producerState.onStarted(started);
-        ReplicaSpec spec = state.spec();
-        if (spec.isBootstrapMember()
-                && spec.bootstrapBrokers().get(0) == spec.id().brokerId()) {
+        if (leadership.campaignsAtOnce()) {
             // The preferred leader does not wait for an election timeout. If there is a leader, it loses the pre-vote.
             raft.tell(RaftCommand.Campaign.INSTANCE);
         }

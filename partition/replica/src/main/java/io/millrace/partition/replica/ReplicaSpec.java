@@ -8,8 +8,10 @@ import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.raft.log.Retention;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 
 /**
  * Everything a broker needs to run a replica.
@@ -42,5 +44,11 @@ public record ReplicaSpec(
         OffsetGaps gaps) {
     public ReplicaSpec {
         bootstrapBrokers = List.copyOf(bootstrapBrokers);
+    }
+
+    /** Returns a fingerprint of the settings that decide when records are deleted or compacted. */
+    public long cleanupSettings() {
+        String settings = retention + " " + compaction + " " + segments.ageMillis();
+        return UUID.nameUUIDFromBytes(settings.getBytes(StandardCharsets.UTF_8)).getLeastSignificantBits();
     }
 }

@@ -28,7 +28,9 @@ import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongPredicate;
 
 /**
  * The part of a replica that advances the log start offset, for retention and for DeleteRecords (decision 014).
@@ -100,11 +102,7 @@ final class RetentionEnforcer {
             raft.tell(RaftCommand.ReportDroppedEntries.INSTANCE);
         }
         List<SegmentSummary> segments = state.log().segments();
-        // Read after the segments, so that no records are missed if segments were just replaced.
-        List<SegmentSummary> stored = state.log()
-                .compacted()
-                .map(file -> file.withSegments(segments, state.logStartOffset()))
-                .orElse(segments);
+        List<SegmentSummary> stored = withCompactedLog(segments);
         findFutureTimestamps(state.spec().retention().maxAgeMillis() < Retention.UNLIMITED ? stored : segments, check);
         if (decidesRetention()) {
             // Such a follower cannot receive a marker either, so it must not wait for a transaction to end.
@@ -118,6 +116,37 @@ final class RetentionEnforcer {
         }
         rollIfDue(segments, check.nowMillis());
         deleteSegments();
+    }
+
+    /** The compacted log is read after the segments, so that no records are missed if segments were just replaced. */
+    private List<SegmentSummary> withCompactedLog(List<SegmentSummary> segments) {
+        return state.log()
+                .compacted()
+                .map(file -> file.withSegments(segments, state.logStartOffset()))
+                .orElse(segments);
+    }
+
+    /** Returns whether the time of the next deletion cannot be predicted, or a request is in progress. */
+    boolean isBusy() {
+        return isUsingFile || !pending.isEmpty() || !state.futureTimestamps().equals(FutureTimestamps.NONE);
+    }
+
+    /** Returns a test of whether a leader would delete records at a given time, if the log does not change. */
+    LongPredicate expiresAt(DiskSpace space) {
+        List<SegmentSummary> stored = withCompactedLog(state.log().segments());
+        return millis -> {
+            OptionalLong index = state.retention(space).lastDeletableIndex(stored, state.commitIndex(), millis);
+            return index.isPresent() && offsetAfter(stored, index.getAsLong()) > state.logStartOffset();
+        };
+    }
+
+    /** Like {@link #expiresAt}, for rolling and deleting this replica's segments. */
+    LongPredicate changesSegmentsAt(DiskSpace space) {
+        List<SegmentSummary> segments = state.log().segments();
+        SegmentSummary active = segments.get(segments.size() - 1);
+        boolean deletes = Retention.lastDeletableIndexBefore(segments, state.commitIndex(), state.logStartOffset())
+                .isPresent();
+        return millis -> deletes || isRollDue(segments, activeSegmentAge.at(active, millis), space);
     }
 
     /** Keeps {@link ReplicaState#futureTimestamps} and its file up to date. Most replicas never touch that file. */
@@ -306,18 +335,26 @@ final class RetentionEnforcer {
      */
     private void rollIfDue(List<SegmentSummary> segments, long nowMillis) {
         SegmentSummary active = segments.get(segments.size() - 1);
-        long ageMillisMax = Math.min(
-                state.spec().segments().ageMillis(),
-                state.spec().compaction().map(CleaningPlan::halfOfMaxLag).orElse(Long.MAX_VALUE));
-        if (ageMillisMax < Long.MAX_VALUE && nowMillis > 0 && activeSegmentAge.isUnknown(active)) {
+        if (segmentAgeMillisMax() < Long.MAX_VALUE && nowMillis > 0 && activeSegmentAge.isUnknown(active)) {
             readFirstTimestamp(active, nowMillis);
         }
-        boolean isTooOld = activeSegmentAge.update(active, nowMillis) >= ageMillisMax;
-        boolean isDue = disk.space() == DiskSpace.NORMAL ? isTooOld : rollFreesSpace(segments, active);
-        boolean hasRecords = active.nextOffset() > active.baseOffset();
-        if (hasRecords && (isDue || active.nextOffset() <= state.logStartOffset())) {
+        if (isRollDue(segments, activeSegmentAge.update(active, nowMillis), disk.space())) {
             raft.tell(RaftCommand.RollSegment.INSTANCE);
         }
+    }
+
+    private boolean isRollDue(List<SegmentSummary> segments, long ageMillis, DiskSpace space) {
+        SegmentSummary active = segments.get(segments.size() - 1);
+        boolean isDue =
+                space == DiskSpace.NORMAL ? ageMillis >= segmentAgeMillisMax() : rollFreesSpace(segments, active);
+        boolean hasRecords = active.nextOffset() > active.baseOffset();
+        return hasRecords && (isDue || active.nextOffset() <= state.logStartOffset());
+    }
+
+    private long segmentAgeMillisMax() {
+        return Math.min(
+                state.spec().segments().ageMillis(),
+                state.spec().compaction().map(CleaningPlan::halfOfMaxLag).orElse(Long.MAX_VALUE));
     }
 
     /**

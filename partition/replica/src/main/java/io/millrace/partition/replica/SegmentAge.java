@@ -19,6 +19,11 @@ final class SegmentAge {
         return firstIndex < 0 && active.nextOffset() > active.baseOffset();
     }
 
+    /** Like {@link #update}, but records nothing. A segment that no check has seen may be of any age. */
+    long at(SegmentSummary active, long millis) {
+        return active.firstIndex() == firstIndex ? millis - sinceMillis : Long.MAX_VALUE - 1;
+    }
+
     /** A timestamp in the future proves nothing, so its segment counts as old. */
     void onFirstTimestamp(SegmentSummary active, long timestampMillis, long nowMillis) {
         firstIndex = active.firstIndex();

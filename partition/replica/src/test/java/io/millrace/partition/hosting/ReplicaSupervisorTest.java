@@ -24,8 +24,9 @@ class ReplicaSupervisorTest {
     private final AtomicInteger instances = new AtomicInteger();
 
     private final TestProbe<Integer> responses = KIT.createTestProbe();
-    private final ActorRef<ReplicaMessage> replica = KIT.spawn(ReplicaSupervisor.create(
-            () -> 0, () -> {}, instanceContext -> new FakeReplica(instanceContext, instances.incrementAndGet())
+    private final ActorRef<ReplicaMessage> replica =
+            KIT.spawn(ReplicaSupervisor.create(() -> 0, () -> {}, observed -> {}, instanceContext -> new FakeReplica(
+                            instanceContext, instances.incrementAndGet())
                     .behavior()));
 
     private enum Ask implements ReplicaMessage {

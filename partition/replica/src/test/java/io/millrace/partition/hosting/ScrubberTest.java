@@ -73,7 +73,7 @@ class ScrubberTest {
     }
 
     private void scrub(long bytesPerSecond, Duration interval) {
-        scrubber = KIT.spawn(Scrubber.create(logs, bytesPerSecond, interval));
+        scrubber = KIT.spawn(Scrubber.create(logs, List.of(), bytesPerSecond, interval));
     }
 
     @Test

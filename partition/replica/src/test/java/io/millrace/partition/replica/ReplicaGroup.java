@@ -264,7 +264,7 @@ public final class ReplicaGroup implements AutoCloseable {
                         () -> settings,
                         () -> clusterRoles.getOrDefault(broker, ClusterRole.INITIAL),
                         context,
-                        observer.getRef())));
+                        observer.getRef()::tell)));
     }
 
     /** Sends a reassignment to all running replicas. */

@@ -257,7 +257,7 @@ class StorageFaultTest {
     }
 
     private void scrubWhile(Runnable action) {
-        var scrubber = KIT.spawn(Scrubber.create(group.openLogs(), 1 << 30, Duration.ofMillis(10)));
+        var scrubber = KIT.spawn(Scrubber.create(group.openLogs(), List.of(), 1 << 30, Duration.ofMillis(10)));
         action.run();
         KIT.stop(scrubber);
     }

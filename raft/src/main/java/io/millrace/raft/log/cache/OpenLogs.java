@@ -2,6 +2,7 @@ package io.millrace.raft.log.cache;
 
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.redo.RedoLog;
+import io.millrace.raft.log.table.LogBound;
 import io.millrace.raft.log.table.ReplicaTable;
 import io.millrace.raft.log.table.RowKind;
 import io.millrace.raft.routing.MemberId;
@@ -42,6 +43,11 @@ public final class OpenLogs {
 
     public Optional<ReplicaTable> table() {
         return table;
+    }
+
+    /** Returns a log's rows in the table. */
+    public LogBound boundOf(MemberId replica) {
+        return table.map(rows -> LogBound.in(rows, replica.group())).orElse(LogBound.NONE);
     }
 
     /** Removes the rows of a replica whose files have been deleted. Blocks. */

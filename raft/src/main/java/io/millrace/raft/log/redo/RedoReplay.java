@@ -118,6 +118,7 @@ public final class RedoReplay {
                         "The redo log has lost data: {}. The replicas on this broker cannot vote until they have"
                                 + " caught up. See \"A replica has lost data\" in docs/guides/recovery.md",
                         problems.get(0));
+                table.clearSummaries();
                 for (String log : logs.names()) {
                     Optional<Storage> storage = logs.find(log);
                     if (storage.isPresent()) {

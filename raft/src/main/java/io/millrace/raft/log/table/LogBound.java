@@ -97,6 +97,23 @@ public final class LogBound {
         }
     }
 
+    /** Returns the summary that {@link #setSummary} has stored, unless the log has been opened since. */
+    public Optional<byte[]> summary() {
+        return row == null ? Optional.empty() : row.summary();
+    }
+
+    /** Stores the summary of a closed log. Returns false unless the log is durable exactly up to this entry. */
+    public boolean setSummary(LogPosition last, byte[] summary) {
+        return row != null && row.setSummary(LowerBound.of(last), summary);
+    }
+
+    /** Call this before the log is opened. Costs an fsync if there is a summary. */
+    public void clearSummary() throws IOException {
+        if (row != null) {
+            row.clearSummary();
+        }
+    }
+
     /** Returns whether the row says that the log has had entries. */
     public boolean hasEntries() {
         return lossAfter(LogPosition.ZERO).isPresent();

@@ -47,9 +47,10 @@ public final class ReplicaTable implements AutoCloseable {
     private final Storage directory;
     private final Optional<String> damage;
 
-    /** Changed only under the lock of this object, which also guards the next three fields. */
+    /** Changed only under the lock of this object, which also guards the next four fields. */
     private final Map<RowKey, LowerBound> rows = new ConcurrentHashMap<>();
 
+    private final Map<RowKey, byte[]> summaries = new ConcurrentHashMap<>();
     private final ByteArrayOutputStream stagedChanges = new ByteArrayOutputStream();
 
     /** The files that have all written changes. There are two while one replaces the other, and none after an error. */
@@ -69,6 +70,9 @@ public final class ReplicaTable implements AutoCloseable {
     private ReplicaTable(Storage directory) throws IOException {
         this.directory = directory;
         this.damage = load();
+        if (damage.isPresent()) {
+            summaries.clear(); // The lost changes may have removed them.
+        }
     }
 
     /** Reads the table in a directory, as far as it is readable. It changes no file before the first {@link #flush}. */
@@ -112,6 +116,17 @@ public final class ReplicaTable implements AutoCloseable {
                 .toList();
     }
 
+    /** Durably removes all summaries, so that every replica opens and checks its log. */
+    public void clearSummaries() throws IOException {
+        synchronized (this) {
+            if (summaries.isEmpty()) {
+                return;
+            }
+            List.copyOf(summaries.keySet()).forEach(key -> stage(key, new Row(key).get(), null));
+        }
+        flush();
+    }
+
     /** The access to one row, which need not exist. */
     public final class Row {
         private final RowKey key;
@@ -136,7 +151,7 @@ public final class ReplicaTable implements AutoCloseable {
         public void stageRaise(LowerBound durable) {
             synchronized (ReplicaTable.this) {
                 if (durable.exceeds(get())) {
-                    stage(key, durable);
+                    stage(key, durable, null);
                 }
             }
         }
@@ -157,9 +172,43 @@ public final class ReplicaTable implements AutoCloseable {
         public void set(LowerBound bound) {
             synchronized (ReplicaTable.this) {
                 if (!bound.equals(get())) {
-                    stage(key, bound);
+                    stage(key, bound, null);
                     writeStaged();
                 }
+            }
+        }
+
+        /** Returns the summary of the row's owner. Any change of the bound removes it. */
+        Optional<byte[]> summary() {
+            return Optional.ofNullable(summaries.get(key));
+        }
+
+        /** Stores a summary without an fsync, or returns false if the row has another bound. */
+        boolean setSummary(LowerBound expected, byte[] summary) {
+            synchronized (ReplicaTable.this) {
+                boolean matches = expected.equals(rows.get(key));
+                if (matches) {
+                    stage(key, expected, summary);
+                    writeStaged();
+                }
+                return matches;
+            }
+        }
+
+        /** Durably removes the summary, if there is one. After a failure, the row is unchanged. */
+        void clearSummary() throws IOException {
+            byte[] before = summaries.get(key);
+            if (before == null) {
+                return;
+            }
+            synchronized (ReplicaTable.this) {
+                stage(key, get(), null);
+            }
+            try {
+                flush();
+            } catch (IOException e) {
+                setSummary(get(), before); // The disk may still have it, so the next attempt must flush again.
+                throw e;
             }
         }
 
@@ -169,13 +218,18 @@ public final class ReplicaTable implements AutoCloseable {
         }
     }
 
-    private void stage(RowKey key, LowerBound bound) {
-        apply(key, bound);
-        stagedChanges.writeBytes(TableFile.encode(key, bound));
+    private void stage(RowKey key, LowerBound bound, byte @Nullable [] summary) {
+        apply(key, bound, summary);
+        stagedChanges.writeBytes(TableFile.encode(key, bound, summary));
         changeCount++;
     }
 
-    private void apply(RowKey key, LowerBound bound) {
+    private void apply(RowKey key, LowerBound bound, byte @Nullable [] summary) {
+        if (summary == null) {
+            summaries.remove(key);
+        } else {
+            summaries.put(key, summary);
+        }
         if (bound.equals(LowerBound.ZERO)) {
             rows.remove(key);
         } else {
@@ -238,7 +292,7 @@ public final class ReplicaTable implements AutoCloseable {
             writeStaged();
             files.add(next);
             ByteArrayOutputStream all = new ByteArrayOutputStream();
-            rows.forEach((key, bound) -> all.writeBytes(TableFile.encode(key, bound)));
+            rows.forEach((key, bound) -> all.writeBytes(TableFile.encode(key, bound, summaries.get(key))));
             next.start(all.toByteArray());
             replaceAtBytes = 2 * next.sizeBytes() + GROWTH_BYTES_MAX;
         }

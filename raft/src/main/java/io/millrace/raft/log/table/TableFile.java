@@ -6,9 +6,10 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.Optional;
-import java.util.function.BiConsumer;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One file of the replica table. The package documentation has the format. One thread may append while another flushes.
@@ -42,8 +43,19 @@ final class TableFile implements Closeable {
         this.file = file;
     }
 
-    static byte[] encode(RowKey key, LowerBound bound) {
+    interface ChangeVisitor {
+        void visit(RowKey key, LowerBound bound, byte @Nullable [] summary);
+    }
+
+    static byte[] encode(RowKey key, LowerBound bound, byte @Nullable [] summary) {
         byte[] name = key.name().getBytes(StandardCharsets.UTF_8);
+        if (summary != null) {
+            name = ByteBuffer.allocate(name.length + 1 + summary.length)
+                    .put(name)
+                    .put((byte) 0)
+                    .put(summary)
+                    .array();
+        }
         ByteBuffer change = ByteBuffer.allocate(NAME + name.length)
                 .put(KIND, key.kind())
                 .putLong(EPOCH, bound.epoch())
@@ -83,7 +95,7 @@ final class TableFile implements Closeable {
     }
 
     /** Visits the changes in order, up to the first invalid one. Returns what is wrong if the file is damaged. */
-    static Optional<String> read(StorageFile file, BiConsumer<RowKey, LowerBound> changes) throws IOException {
+    static Optional<String> read(StorageFile file, ChangeVisitor changes) throws IOException {
         ByteBuffer bytes = ByteBuffer.allocate(Math.toIntExact(file.size()));
         try {
             file.read(bytes.duplicate(), 0);
@@ -100,11 +112,16 @@ final class TableFile implements Closeable {
             if (end > bytes.limit() || bytes.getInt(at) != checksum(bytes, at + KIND, end)) {
                 break;
             }
-            changes.accept(
+            int nameEnd = at + NAME;
+            while (nameEnd < end && bytes.get(nameEnd) != 0) {
+                nameEnd++;
+            }
+            changes.visit(
                     new RowKey(
                             bytes.get(at + KIND),
-                            new String(bytes.array(), at + NAME, nameBytes, StandardCharsets.UTF_8)),
-                    new LowerBound(bytes.getLong(at + EPOCH), bytes.getLong(at + POSITION)));
+                            new String(bytes.array(), at + NAME, nameEnd - at - NAME, StandardCharsets.UTF_8)),
+                    new LowerBound(bytes.getLong(at + EPOCH), bytes.getLong(at + POSITION)),
+                    nameEnd == end ? null : Arrays.copyOfRange(bytes.array(), nameEnd + 1, end));
             at = end;
         }
         // The length is overwritten in place, so a power failure can tear it. It then proves nothing.

@@ -13,6 +13,9 @@
  * change   int32 CRC-32C of the rest, int8 kind, int64 epoch, int64 position, int16 name length, name in UTF-8
  * </pre>
  *
+ * <p>In the row of a passive replica's log, the name is followed by a zero byte and the replica's summary. The length
+ * includes both.
+ *
  * <p>An invalid change at or after the length in the header is an unfinished write, and ends the file. One before that
  * length means that the table itself is damaged.
  */

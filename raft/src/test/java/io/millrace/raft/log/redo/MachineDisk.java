@@ -142,8 +142,12 @@ public final class MachineDisk {
         return random.nextInt(4) == 0 ? tableDirectory : redoDirectory;
     }
 
-    /** Opens a log. The first call after a crash replays the redo log. */
-    public SegmentedLog openLog(String name, LogSettings settings) throws IOException {
+    /** Returns a log's rows in the replica table. The first call after a crash replays the redo log. */
+    public LogBound boundOf(String name) throws IOException {
+        return LogBound.in(sharedFiles().table, name);
+    }
+
+    private SharedFiles sharedFiles() throws IOException {
         SharedFiles files = open;
         if (files == null) {
             files = new SharedFiles();
@@ -151,6 +155,12 @@ public final class MachineDisk {
             files.scheduleCheckpoint();
         }
         files.onActivity();
+        return files;
+    }
+
+    /** Opens a log. The first call after a crash replays the redo log. */
+    public SegmentedLog openLog(String name, LogSettings settings) throws IOException {
+        SharedFiles files = sharedFiles();
         RedoLog.Handle redo = files.redo.handle(name, () -> random.nextDouble() < sharedFraction);
         return directoryOf(name)
                 .openLog(

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.millrace.benchmarks.cluster.BenchMain;
 import io.millrace.benchmarks.servers.BenchUser;
 import io.millrace.benchmarks.servers.KafkaCluster;
+import io.millrace.benchmarks.servers.MillraceCluster;
 import io.millrace.benchmarks.servers.ProcessGroup;
 import io.millrace.client.MillraceClient;
 import io.millrace.testing.LoopDisk;
@@ -14,6 +15,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -61,6 +63,35 @@ final class FailoverCluster implements AutoCloseable {
             command.command().addAll(0, network.commandPrefix(id));
             commands.put(id, command);
         }
+    }
+
+    /** Prepares a cluster, which includes formatting Kafka's storage. Its data is deleted when this process exits. */
+    static FailoverCluster onLoopback(Path home, Optional<String> kafkaVersion, int brokers, Path data)
+            throws IOException {
+        Optional<KafkaCluster> kafka = kafkaVersion.map(version -> new KafkaCluster(version, home, data, BASE_PORT));
+        Optional<String> problem = kafka.flatMap(KafkaCluster::unavailableReason);
+        if (problem.isPresent()) {
+            throw new IOException(problem.get());
+        }
+        var network = new BrokerNetwork(brokers, false, data.resolveSibling("network.log"));
+        var cluster = new FailoverCluster(home, kafka.orElse(null), network, data, false, false);
+        Runtime.getRuntime().addShutdownHook(new Thread(cluster::close));
+        return cluster;
+    }
+
+    /** Runs a command of Millrace's CLI against a cluster without security. */
+    void runCommand(String... arguments) throws IOException {
+        ProcessBuilder command = new ProcessBuilder(launcher);
+        command.command().addAll(List.of(arguments));
+        command.environment().put("MILLRACE_BOOTSTRAP", addresses(BASE_PORT));
+        ProcessGroup.run(command, data.resolveSibling("commands.log"));
+    }
+
+    /** Returns a metric of a Millrace broker without security, summed over its labels. */
+    double metric(int id, String name) throws IOException {
+        Map<String, Double> sums = new HashMap<>();
+        MillraceCluster.addMetrics(network.host(id) + ":" + (BASE_PORT + 10 + id - 1), sums);
+        return requireNonNull(sums.get(name), name);
     }
 
     private ProcessBuilder configureMillrace(int id) throws IOException {

@@ -5,7 +5,6 @@ import static io.millrace.benchmarks.cluster.BenchMain.log;
 import io.millrace.benchmarks.machine.DeviceUsage;
 import io.millrace.benchmarks.machine.ProcessUsage;
 import io.millrace.benchmarks.report.SampleLog;
-import io.millrace.benchmarks.servers.KafkaCluster;
 import io.millrace.benchmarks.servers.ServerCluster;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -150,22 +149,11 @@ public final class StartupMain implements Callable<Integer> {
         return mode == Mode.LAUNCH ? 1 : ServerCluster.COUNT;
     }
 
-    /** Prepares a cluster, which includes formatting Kafka's storage. Its data is deleted when this process exits. */
     private FailoverCluster configure(String system, int run) throws IOException {
         Path checkout = Objects.requireNonNull(systems.get(system));
         Path data = out.toAbsolutePath().resolve(system + "-" + run + "/data");
-        KafkaCluster kafka = null;
-        if (system.equals(KAFKA)) {
-            kafka = new KafkaCluster(kafkaVersion, checkout, data, FailoverCluster.BASE_PORT);
-            Optional<String> problem = kafka.unavailableReason();
-            if (problem.isPresent()) {
-                throw new IOException(problem.get());
-            }
-        }
-        var network = new BrokerNetwork(brokers(), false, out.resolve("network.log"));
-        var cluster = new FailoverCluster(checkout, kafka, network, data, false, false);
-        Runtime.getRuntime().addShutdownHook(new Thread(cluster::close));
-        return cluster;
+        return FailoverCluster.onLoopback(
+                checkout, Optional.of(kafkaVersion).filter(any -> system.equals(KAFKA)), brokers(), data);
     }
 
     /** Starts the brokers, and records the seconds until each partition has acknowledged a record. */
@@ -175,7 +163,7 @@ public final class StartupMain implements Callable<Integer> {
         long startNanos = System.nanoTime();
         cluster.startMissing();
         if (isNew) {
-            createTopic(settings);
+            createTopic(settings, new NewTopic(TOPIC, Math.min(partitions, PARTITIONS_PER_REQUEST), (short) brokers()));
             addPartitions(settings);
         }
         try (var producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {
@@ -263,7 +251,7 @@ public final class StartupMain implements Callable<Integer> {
     }
 
     /** Waits for up to 20 s until the brokers have finished the work that the last step has left. */
-    private static void awaitQuiet(FailoverCluster cluster) throws Exception {
+    static void awaitQuiet(FailoverCluster cluster) throws Exception {
         for (int seconds = 0; seconds < 20 && cpuPercent(cluster, 1_000) > QUIET_CPU_PERCENT; seconds++) {
             DeviceUsage.sync();
         }
@@ -293,9 +281,13 @@ public final class StartupMain implements Callable<Integer> {
     }
 
     private Map<String, Object> clientSettings(FailoverCluster cluster) throws IOException {
-        Map<String, Object> settings = cluster.kafkaSettings();
+
         // Each retry requests the metadata of all partitions, which must not become the brokers' main load.
-        int backoffMillis = Math.max(20, partitions / 20);
+        return clientSettings(cluster, Math.max(20, partitions / 20));
+    }
+
+    static Map<String, Object> clientSettings(FailoverCluster cluster, int backoffMillis) throws IOException {
+        Map<String, Object> settings = cluster.kafkaSettings();
         for (String backoff : List.of("retry.backoff", "reconnect.backoff")) {
             settings.putAll(Map.of(backoff + ".ms", backoffMillis, backoff + ".max.ms", backoffMillis));
         }
@@ -308,15 +300,12 @@ public final class StartupMain implements Callable<Integer> {
         return settings;
     }
 
-    private void createTopic(Map<String, Object> settings) throws Exception {
+    static void createTopic(Map<String, Object> settings, NewTopic topic) throws Exception {
         long deadlineNanos = System.nanoTime() + TimeUnit.MINUTES.toNanos(2);
         try (Admin admin = Admin.create(settings)) {
             while (true) {
                 try {
-                    admin.createTopics(List.of(new NewTopic(
-                                    TOPIC, Math.min(partitions, PARTITIONS_PER_REQUEST), (short) brokers())))
-                            .all()
-                            .get();
+                    admin.createTopics(List.of(topic)).all().get();
                     return;
                 } catch (ExecutionException e) {
                     if (e.getCause() instanceof TopicExistsException) {

@@ -94,16 +94,20 @@ public final class MillraceCluster implements ServerCluster {
             Path settings = directory.resolve("broker-" + id).resolve("broker.conf");
             Matcher port = HTTP_PORT.matcher(Files.exists(settings) ? read(settings) : "");
             if (port.find()) {
-                URI uri = URI.create("http://127.0.0.1:" + port.group(1) + "/metrics");
-                try (InputStream page = uri.toURL().openStream()) {
-                    SAMPLE.matcher(new String(page.readAllBytes(), StandardCharsets.UTF_8))
-                            .results()
-                            .forEach(sample ->
-                                    sums.merge(sample.group(1), Double.valueOf(sample.group(2)), Double::sum));
-                }
+                addMetrics("127.0.0.1:" + port.group(1), sums);
             }
         }
         return sums;
+    }
+
+    /** Adds the metrics of the broker with this HTTP address to the sums by name. */
+    public static void addMetrics(String address, Map<String, Double> sums) throws IOException {
+        try (InputStream page =
+                URI.create("http://" + address + "/metrics").toURL().openStream()) {
+            SAMPLE.matcher(new String(page.readAllBytes(), StandardCharsets.UTF_8))
+                    .results()
+                    .forEach(sample -> sums.merge(sample.group(1), Double.valueOf(sample.group(2)), Double::sum));
+        }
     }
 
     private static String read(Path file) {

@@ -208,7 +208,7 @@ final class Chaos implements AutoCloseable {
         }
         int agreeing = 0;
         for (JsonNode replica : page.path("replicas")) {
-            boolean same = replica.path("state").asText().equals("RUNNING")
+            boolean same = replica.path("state").asText().matches("RUNNING|PASSIVE")
                     && replica.path("durableIndex").asLong()
                             == leader.path("lastIndex").asLong()
                     && replica.path("highWatermark").asLong()

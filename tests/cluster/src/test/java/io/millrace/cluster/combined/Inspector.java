@@ -30,17 +30,18 @@ import org.apache.kafka.common.config.ConfigResource;
 /** Records what the brokers report: settings, lags, errors, and the evidence that a feature or a mechanism has been used. */
 record Inspector(Workload workload, Sites sites) {
     /** A pattern for the start of a metric's line, and what a value above zero proves. */
-    private static final Map<String, String> METRICS = Map.of(
-            "compaction_rounds_total", Feature.COMPACTION.name(),
-            "remote_bytes", Feature.TIERING.name(),
-            "remote_request_failures_total", Feature.STORE_OUTAGE.name(),
-            "schema_rejected_records_total", Feature.SCHEMA_VALIDATION.name(),
-            "quota_throttle_seconds_sum", Feature.QUOTAS.name(),
-            "route_records_total", Feature.ROUTE.name(),
-            "remote_downloaded_bytes_total", "reads from the store",
-            "share_lanes", "lanes",
-            "share_messages_total\\S*\"lost", "jobs removed before their delivery",
-            "transactions_ended_total\\S*timeout", "transaction timeouts");
+    private static final Map<String, String> METRICS = Map.ofEntries(
+            Map.entry("compaction_rounds_total", Feature.COMPACTION.name()),
+            Map.entry("remote_bytes", Feature.TIERING.name()),
+            Map.entry("remote_request_failures_total", Feature.STORE_OUTAGE.name()),
+            Map.entry("schema_rejected_records_total", Feature.SCHEMA_VALIDATION.name()),
+            Map.entry("quota_throttle_seconds_sum", Feature.QUOTAS.name()),
+            Map.entry("route_records_total", Feature.ROUTE.name()),
+            Map.entry("replica_wakeups_total", Feature.PASSIVATION.name()),
+            Map.entry("remote_downloaded_bytes_total", "reads from the store"),
+            Map.entry("share_lanes", "lanes"),
+            Map.entry("share_messages_total\\S*\"lost", "jobs removed before their delivery"),
+            Map.entry("transactions_ended_total\\S*timeout", "transaction timeouts"));
 
     void sampleMechanisms() {
         Site site = sites.primary();

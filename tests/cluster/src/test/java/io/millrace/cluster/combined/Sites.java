@@ -70,6 +70,10 @@ final class Sites implements AutoCloseable {
                     "MILLRACE_REMOTE_STORAGE_URL",
                     Files.createDirectory(directory.resolve("store")).toUri().toString());
         }
+        if (plan.has(Feature.PASSIVATION)) {
+            environment.put("MILLRACE_PASSIVATION_IDLE_TIME", "1s");
+            environment.put("MILLRACE_PASSIVATION_EAGER_PARTITIONS", "0");
+        }
         if (plan.has(Feature.DISK_FAULTS)) {
             faults.useMachines();
         }

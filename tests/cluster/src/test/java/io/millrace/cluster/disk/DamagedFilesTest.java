@@ -66,6 +66,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * <p>The first step runs once, with real processes, and each test starts from a copy of its directories. The cases
  * that affect the whole broker take turns: {@code -Ddamage.rotation=1/1} runs all, and {@code -Ddamage=REGEX} filters
  * them.
+ * With {@code -Ddamage.passive=true}, the damaged partitions are passive at the crash.
  */
 @Order(3) // long tests start early; see junit-platform.properties
 @Tag("slow")
@@ -77,6 +78,7 @@ class DamagedFilesTest {
     private static final int RECORDS_PER_SEGMENT = 4;
     private static final String SETTINGS = "millrace { segment-size = 64 KiB, cleanup-interval = 1 s, disk-reserve = 0,"
             + " cluster.metadata-log-size = 16 KiB }\n";
+    private static final boolean PASSIVE = Boolean.getBoolean("damage.passive");
     private static final Bytes LAST_RECORD = Bytes.utf8("the end");
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -201,7 +203,8 @@ class DamagedFilesTest {
                 Test.class.getProtectionDomain().getCodeSource().getLocation().toURI()));
         crashed = Files.createDirectory(directory.resolve("crashed"));
         older = directory.resolve("older");
-        cluster = new ProcessCluster(directory, 3, id -> SETTINGS);
+        cluster = new ProcessCluster(
+                directory, 3, id -> SETTINGS + (PASSIVE ? "millrace.passivation.idle-time = 1 s" : ""));
         cluster.startAll();
         try (MillraceClient client = cluster.client();
                 Producer producer = client.newProducer()) {
@@ -224,6 +227,12 @@ class DamagedFilesTest {
                                 .filesIn(replicaIn(cluster.dataOf(2), partition)))
                         .as("%s", partition)
                         .isNotEmpty());
+            }
+            for (TopicPartition partition : PASSIVE ? partitionCases.keySet() : Set.<TopicPartition>of()) {
+                Await.until(
+                        partition + " is passive", () -> cluster.partition(2, partition.topic(), partition.partition())
+                                .filter(status -> status.path("state").asText().equals("PASSIVE"))
+                                .isPresent());
             }
             client.admin().createTopic(new NewTopic("new", List.of(List.of(1))));
             produce(producer, partitions("new", 1), Bytes.utf8("a record of the new topic"));

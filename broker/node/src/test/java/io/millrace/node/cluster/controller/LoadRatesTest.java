@@ -69,13 +69,13 @@ class LoadRatesTest {
     void idlePartitionReportsALaggingReplicaAndTheEndOfItsLeadership() {
         meter.setLaggingMembers(1);
         assertThat(report()).extracting(PartitionLoad::laggingReplicas).containsExactly(1, 0);
-        led.remove(BUSY);
+        led.remove(BUSY, led.find(BUSY).orElseThrow());
         assertThat(report()).extracting(PartitionLoad::partition).containsExactly(1);
     }
 
     @Test
     void completeUpdateRepairsALostOne() {
-        led.remove(BUSY);
+        led.remove(BUSY, led.find(BUSY).orElseThrow());
         assertThat(sample().removed()).hasSize(1);
         assertThat(controller.apply(sample(), 0)).isFalse();
         assertThat(controller.apply(reported.nextUpdate(true, false), 0)).isTrue();

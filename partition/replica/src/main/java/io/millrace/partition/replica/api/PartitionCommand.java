@@ -19,6 +19,12 @@ import java.util.OptionalLong;
  * one {@link PartitionReply} with the same {@code requestId}, provided that the replica and its broker stay alive.
  */
 public sealed interface PartitionCommand extends ReplicaMessage {
+    /** A command that gets a reply. */
+    sealed interface Request extends PartitionCommand {
+        long requestId();
+
+        ActorRef<PartitionReply> replyTo();
+    }
 
     /**
      * Appends records atomically. Replies: {@link PartitionReply.Produced}, {@link PartitionReply.SequenceRejected},
@@ -49,7 +55,7 @@ public sealed interface PartitionCommand extends ReplicaMessage {
             boolean imported,
             SequencePolicy sequencePolicy,
             ActorRef<PartitionReply> replyTo)
-            implements PartitionCommand {
+            implements Request {
         public Produce(
                 long requestId,
                 Payload batches,
@@ -113,7 +119,7 @@ public sealed interface PartitionCommand extends ReplicaMessage {
             long endOffset,
             LoadGate gate,
             ActorRef<PartitionReply> replyTo)
-            implements PartitionCommand {
+            implements Request {
         /** The end offset of a fetch that only loads remote records into the cache. Its reply has no batches. */
         public static final long PREFETCH = -1;
 
@@ -178,6 +184,21 @@ public sealed interface PartitionCommand extends ReplicaMessage {
                     replyTo);
         }
 
+        /** Returns a copy with the wait that remains after this many milliseconds. */
+        public Fetch afterWaiting(long millis) {
+            return new Fetch(
+                    requestId,
+                    offset,
+                    maxBytes,
+                    minBytes,
+                    Math.max(0, maxWaitMillis - millis),
+                    mode,
+                    zeroCopyBytesMax,
+                    endOffset,
+                    gate,
+                    replyTo);
+        }
+
         /** Returns a linearizable copy of this fetch. */
         public Fetch linearizable() {
             return new Fetch(
@@ -218,7 +239,7 @@ public sealed interface PartitionCommand extends ReplicaMessage {
      * @param timestampMillis if present, also finds the first record with this timestamp or a later one
      */
     record GetOffsets(long requestId, OptionalLong timestampMillis, ReadMode mode, ActorRef<PartitionReply> replyTo)
-            implements PartitionCommand {
+            implements Request {
         public GetOffsets(long requestId, ActorRef<PartitionReply> replyTo) {
             this(requestId, OptionalLong.empty(), ReadMode.LEADER, replyTo);
         }
@@ -232,7 +253,7 @@ public sealed interface PartitionCommand extends ReplicaMessage {
      * @param offset the first offset to keep, at most the high watermark, or {@link #HIGH_WATERMARK} to delete all
      *     records
      */
-    record DeleteRecords(long requestId, long offset, ActorRef<PartitionReply> replyTo) implements PartitionCommand {
+    record DeleteRecords(long requestId, long offset, ActorRef<PartitionReply> replyTo) implements Request {
         public static final long HIGH_WATERMARK = -1;
     }
 
@@ -240,7 +261,7 @@ public sealed interface PartitionCommand extends ReplicaMessage {
      * Lists the producers that the leader tracks. Replies: {@link PartitionReply.Producers},
      * {@link PartitionReply.NotLeader}, {@link PartitionReply.ReplicaFailed}.
      */
-    record DescribeProducers(long requestId, ActorRef<PartitionReply> replyTo) implements PartitionCommand {}
+    record DescribeProducers(long requestId, ActorRef<PartitionReply> replyTo) implements Request {}
 
     /**
      * Commits a seal, as {@code standby.proto} describes. Replies: {@link PartitionReply.Offsets},
@@ -256,7 +277,7 @@ public sealed interface PartitionCommand extends ReplicaMessage {
             List<DiscardedRange> discarded,
             OptionalLong checkpointOffset,
             ActorRef<PartitionReply> replyTo)
-            implements PartitionCommand, JacksonSerializable {
+            implements Request, JacksonSerializable {
         public SealPartition {
             // A broker of release 2.1.0 omits both.
             discarded = Objects.requireNonNullElse(discarded, List.of());
@@ -297,7 +318,7 @@ public sealed interface PartitionCommand extends ReplicaMessage {
      * @param maxWaitMillis how long the reply may be delayed; 0 to reply immediately
      */
     record Coordinate(long requestId, Payload request, long maxWaitMillis, ActorRef<PartitionReply> replyTo)
-            implements PartitionCommand {}
+            implements Request {}
 
     /**
      * Transfers leadership. Replies: {@link PartitionReply.LeadershipTransferred}, {@link PartitionReply.TransferFailed},
@@ -306,8 +327,8 @@ public sealed interface PartitionCommand extends ReplicaMessage {
      * @param target the broker that should become leader; empty for any eligible broker
      */
     record TransferLeadership(long requestId, OptionalInt target, ActorRef<PartitionReply> replyTo)
-            implements PartitionCommand {}
+            implements Request {}
 
     /** Requests a {@link PartitionReply.Status} from any replica, leader or not. */
-    record GetStatus(long requestId, ActorRef<PartitionReply> replyTo) implements PartitionCommand {}
+    record GetStatus(long requestId, ActorRef<PartitionReply> replyTo) implements Request {}
 }

@@ -32,6 +32,14 @@ public sealed interface PartitionControl extends ReplicaMessage {
         }
     }
 
+    /** Makes the replica save its producer state, because the broker is stopping. */
+    enum SaveState implements PartitionControl {
+        INSTANCE
+    }
+
+    /** Reports corruption that was found in the log while the replica was passive. */
+    record ReportCorruption(String problem) implements PartitionControl {}
+
     /** The response to {@link Reassign}: the committed membership of the group is the requested one. */
     record Reassigned(ReplicaId replica, long index) {}
 }

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * The current status of a replica, in plain values that any serializer can handle.
  *
  * @param state {@code RECOVERING} while the log is being opened or its end offset looked up, {@code REBUILDING} while
- *     the replica cannot vote after data loss, {@code RUNNING} or {@code FAILED}
+ *     the replica cannot vote after data loss, {@code RUNNING}, {@code PASSIVE} or {@code FAILED}
  * @param problem the cause of the failure; null unless the replica has failed
  * @param corruption a description of log corruption that the replica keeps running with; null if none is known
  * @param role {@code FOLLOWER}, {@code PRE_CANDIDATE}, {@code CANDIDATE} or {@code LEADER}
@@ -78,6 +78,42 @@ public record PartitionStatus(
                 0,
                 ProposalCounters.NONE,
                 List.of(),
+                null);
+    }
+
+    /** @param inSync the brokers with equal logs if this replica is advertised as the leader, and otherwise empty */
+    public static PartitionStatus passive(
+            ReplicaId id, ReplicaSummary summary, @Nullable Integer leader, List<Integer> inSync) {
+        long index = summary.raft().last().index();
+        long end = summary.endOffset();
+        List<Peer> peers = summary.raft().voters().stream()
+                .filter(broker -> broker != id.brokerId() && !inSync.isEmpty())
+                .map(broker -> inSync.contains(broker)
+                        ? new Peer(broker, true, index, 0, false, 0L, 0)
+                        : new Peer(broker, true, 0, index, true, null, 0))
+                .toList();
+        return new PartitionStatus(
+                id.topic(),
+                id.topicId(),
+                id.partition(),
+                id.brokerId(),
+                "PASSIVE",
+                null,
+                null,
+                inSync.isEmpty() ? "FOLLOWER" : "LEADER",
+                summary.term(),
+                leader,
+                index,
+                index,
+                index,
+                summary.startOffset(),
+                end,
+                end,
+                summary.sizeBytes(),
+                end,
+                0,
+                ProposalCounters.NONE,
+                peers,
                 null);
     }
 

@@ -17,6 +17,7 @@ import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.runtime.RaftCommand;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -111,30 +112,14 @@ public final class ReplicaCompaction {
         }
         // The files may come from a replica that advanced its log start offset on its own, because its disk was full.
         replica.skipRecordsThatAreNotStored();
-        long startOffset = replica.logStartOffset();
-        long unneededOffset = Math.max(startOffset, replica.evictedOffset());
+
         if (work != null) {
             return;
-        } else if (log.compacted()
-                .summary()
-                .filter(file -> file.endOffset() <= unneededOffset)
-                .isPresent()) {
-            await(check.scheduler().delete(log, unneededOffset));
+        } else if (isCompactedLogUnneeded(log)) {
+            await(check.scheduler().delete(log, unneededOffset()));
         } else {
             long stableIndex = Math.min(files.stableIndex(), replica.quorumFlushedIndex());
-            long stableOffset =
-                    Math.min(updateFlushedStableOffset(), replica.seal().checkpointOffset());
-            replica.compactionPolicy()
-                    .map(policy -> disk.space() == DiskSpace.NORMAL ? policy : policy.withoutDirtyRatio())
-                    .flatMap(policy -> CleaningPlan.of(
-                            log,
-                            policy,
-                            stableIndex,
-                            startOffset,
-                            stableOffset,
-                            transactions.aborted(startOffset, stableOffset),
-                            replica.futureTimestamps(),
-                            check.nowMillis()))
+            plan(log, stableIndex, updateFlushedStableOffset(), disk.space(), check.nowMillis())
                     .ifPresentOrElse(
                             plan -> await(check.scheduler().clean(log, plan.with(replica.seal()))),
                             () -> publishError(null));
@@ -154,6 +139,48 @@ public final class ReplicaCompaction {
         }
         return Math.min(
                 replica.lastStableOffset(), observedIndex <= flushedIndex ? observedStableOffset : flushedStableOffset);
+    }
+
+    private long unneededOffset() {
+        return Math.max(replica.logStartOffset(), replica.evictedOffset());
+    }
+
+    private boolean isCompactedLogUnneeded(SegmentedLog log) {
+        return log.compacted()
+                .summary()
+                .filter(file -> file.endOffset() <= unneededOffset())
+                .isPresent();
+    }
+
+    private Optional<CleaningPlan> plan(
+            SegmentedLog log, long stableIndex, long lastStableOffset, DiskSpace space, long nowMillis) {
+        long startOffset = replica.logStartOffset();
+        long stableOffset = Math.min(lastStableOffset, replica.seal().checkpointOffset());
+        return replica.compactionPolicy()
+                .map(policy -> space == DiskSpace.NORMAL ? policy : policy.withoutDirtyRatio())
+                .flatMap(policy -> CleaningPlan.of(
+                        log,
+                        policy,
+                        stableIndex,
+                        startOffset,
+                        stableOffset,
+                        replica.transactions().orElseThrow().aborted(startOffset, stableOffset),
+                        replica.futureTimestamps(),
+                        nowMillis));
+    }
+
+    /** Returns a test of whether a check at a given time would find work, if the log does not change. */
+    public LongPredicate hasWorkAt(DiskSpace space) {
+        SegmentedLog log = replica.stableFiles().map(StableFiles::log).orElse(null);
+        long index = replica.commitIndex();
+        if (log == null
+                || work != null
+                || isCompactedLogUnneeded(log)
+                || CleaningPlan.lastReplacedIndex(log, index).isPresent()) {
+            return millis -> true;
+        }
+        return millis ->
+                plan(log, index, replica.lastStableOffset(), space, millis).isPresent();
     }
 
     private void await(CompletableFuture<Boolean> started) {

@@ -30,6 +30,10 @@ final class LinearizableReads {
         this.max = max;
     }
 
+    boolean isEmpty() {
+        return count == 0;
+    }
+
     boolean isFull() {
         return count >= max;
     }

@@ -127,6 +127,8 @@ public final class ReadHandler {
 
     private record FetchSliced(Fetch fetch, Optional<FileSlice> slice) implements Internal {}
 
+    private record ReadEnded(Internal result) implements Internal {}
+
     private record FetchTimedOut(DelayedFetches.Key key) implements Internal {}
 
     /**
@@ -160,6 +162,9 @@ public final class ReadHandler {
     private final ActorContext<ReplicaMessage> actor;
 
     private int searches;
+    /** The reads of the disk or the object store that are in flight. */
+    private int runningReads;
+
     private final TimerScheduler<ReplicaMessage> timers;
     private final ReplicaId id;
     private final PartitionSettings settings;
@@ -193,7 +198,10 @@ public final class ReadHandler {
     }
 
     public void on(Internal event) {
-        if (event instanceof FetchRead read) {
+        if (event instanceof ReadEnded ended) {
+            runningReads--;
+            on(ended.result());
+        } else if (event instanceof FetchRead read) {
             onFetchRead(read);
         } else if (event instanceof FetchRefused refused) {
             onRefused(refused.fetch());
@@ -213,6 +221,21 @@ public final class ReadHandler {
         } else {
             throw new IllegalStateException("Unhandled event: " + event);
         }
+    }
+
+    private <T> void startRead(CompletionStage<T> read, BiFunction<T, Throwable, Internal> result) {
+        runningReads++;
+        actor.pipeToSelf(read, (value, failure) -> new ReadEnded(result.apply(value, failure)));
+    }
+
+    /** Returns whether a request is in progress, other than a fetch that waits for records. */
+    public boolean isBusy() {
+        return runningReads > 0 || !linearizableReads.isEmpty();
+    }
+
+    /** Removes the fetches that wait for records, and passes each on with its remaining wait time. */
+    public void drainDelayedFetches(Consumer<Fetch> action) {
+        delayedFetches.drainAll(action);
     }
 
     /** Completes the waiting reads that the new commit index satisfies. */
@@ -294,20 +317,16 @@ public final class ReadHandler {
     }
 
     private void reject(PartitionCommand read, ReadOutcome.Reason reason) {
-        if (reason == ReadOutcome.Reason.OVERLOADED && read instanceof Fetch fetch) {
-            respond(fetch, new PartitionReply.Overloaded(fetch.requestId(), settings.delayedFetchesMax()));
-        } else if (reason == ReadOutcome.Reason.OVERLOADED && read instanceof GetOffsets get) {
-            respond(get, new PartitionReply.Overloaded(get.requestId(), settings.delayedFetchesMax()));
+        if (reason == ReadOutcome.Reason.OVERLOADED && read instanceof PartitionCommand.Request request) {
+            respond(request, new PartitionReply.Overloaded(request.requestId(), settings.delayedFetchesMax()));
         } else {
             reject(read);
         }
     }
 
     private void reject(PartitionCommand read) {
-        if (read instanceof Fetch fetch) {
-            respond(fetch, rejection(fetch.requestId()));
-        } else if (read instanceof GetOffsets get) {
-            respond(get, rejection(get.requestId()));
+        if (read instanceof PartitionCommand.Request request) {
+            respond(request, rejection(request.requestId()));
         } else {
             throw new IllegalStateException("Unhandled read: " + read);
         }
@@ -320,12 +339,8 @@ public final class ReadHandler {
                 : new PartitionReply.ReplicaFailed(requestId, problem);
     }
 
-    private static void respond(Fetch fetch, PartitionReply reply) {
-        fetch.replyTo().tell(reply);
-    }
-
-    private static void respond(GetOffsets get, PartitionReply reply) {
-        get.replyTo().tell(reply);
+    private static void respond(PartitionCommand.Request request, PartitionReply reply) {
+        request.replyTo().tell(reply);
     }
 
     private void serve(PartitionCommand read) {
@@ -360,7 +375,7 @@ public final class ReadHandler {
             long end = get.mode().endOffset(highWatermark, stable);
             long compactedEnd = replica.log().compactedEndOffset();
             long localStart = replica.localStartOffset();
-            actor.pipeToSelf(
+            startRead(
                     new TimestampSearch(
                                     replica.log(),
                                     get.timestampMillis().getAsLong(),
@@ -431,7 +446,7 @@ public final class ReadHandler {
             reject(read);
             return;
         }
-        actor.pipeToSelf(
+        startRead(
                 request.apply(log, manifest),
                 (result, failure) -> new RemoteRead(
                         failure == null
@@ -538,8 +553,7 @@ public final class ReadHandler {
             if (slice.isDone() && !slice.isCompletedExceptionally()) {
                 onFetchSliced(new FetchSliced(fetch, slice.join()));
             } else {
-                actor.pipeToSelf(
-                        slice, (found, failure) -> new FetchSliced(fetch, found == null ? Optional.empty() : found));
+                startRead(slice, (found, failure) -> new FetchSliced(fetch, found == null ? Optional.empty() : found));
             }
         } else {
             readEntries(fetch);
@@ -556,7 +570,7 @@ public final class ReadHandler {
     }
 
     private void readCompacted(Fetch fetch) {
-        actor.pipeToSelf(
+        startRead(
                 replica.log()
                         .readCompacted(fetch.offset(), replica.offsets().highWatermark(), maxBytes(fetch))
                         .thenApply(read -> afterLoad(
@@ -615,7 +629,7 @@ public final class ReadHandler {
         if (slice.isDone() && !slice.isCompletedExceptionally()) {
             onFetchRead(new FetchRead(fetch, slice.join(), null));
         } else {
-            actor.pipeToSelf(
+            startRead(
                     slice.thenApply(read -> afterLoad(fetch, read, batches -> new FetchRead(fetch, batches, null))),
                     (event, failure) -> failure == null ? event : new FetchRead(fetch, LogSlice.EMPTY, failure));
         }

@@ -380,6 +380,10 @@ public final class WriteHandler {
         }
     }
 
+    public boolean hasPendingWrites() {
+        return proposals.queuedBytes() > 0 || proposals.hasOutOfOrder();
+    }
+
     /** Returns the totals over all proposals made so far. */
     public ProposalCounters counters() {
         return proposals.counters();

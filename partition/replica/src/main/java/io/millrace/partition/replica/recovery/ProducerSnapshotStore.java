@@ -84,14 +84,19 @@ public final class ProducerSnapshotStore {
      * @throws UncheckedIOException on an I/O error
      */
     void write(Snapshot snapshot) {
+        write(snapshot, true);
+    }
+
+    /** @param durably if false, a power failure may leave a damaged file, which only makes the next start slower */
+    void write(Snapshot snapshot, boolean durably) {
         try {
-            tryToWrite(snapshot);
+            tryToWrite(snapshot, durably);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private void tryToWrite(Snapshot snapshot) throws IOException {
+    private void tryToWrite(Snapshot snapshot, boolean durably) throws IOException {
         byte[] state = snapshot.state().toBytes();
         ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + state.length + Integer.BYTES);
         bytes.putInt(MAGIC).putLong(snapshot.index()).put(state);
@@ -100,9 +105,11 @@ public final class ProducerSnapshotStore {
         storage.delete(name);
         try (StorageFile file = storage.create(name)) {
             file.write(bytes.flip(), 0);
-            file.flush();
+            if (durably) {
+                file.flush();
+                storage.syncDirectory();
+            }
         }
-        storage.syncDirectory();
         List<String> all = names();
         for (String old : all.subList(Math.min(RETAINED_SNAPSHOTS, all.size()), all.size())) {
             storage.delete(old);

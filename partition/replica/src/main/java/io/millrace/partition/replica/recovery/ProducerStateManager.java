@@ -37,6 +37,8 @@ import org.jspecify.annotations.Nullable;
 public final class ProducerStateManager {
     private static final int READ_BYTES = 4 << 20;
     private static final int WINDOW_SIZE_FACTOR = 4;
+    /** Replaying less than this is faster than reading a snapshot. */
+    private static final int REPLAY_BYTES_MIN = 8 << 10;
 
     /** The completion of a disk operation. */
     public sealed interface Event extends ReplicaMessage {}
@@ -305,17 +307,28 @@ public final class ProducerStateManager {
     private void maybeSaveSnapshot() {
         updatePeak();
         if (!saveInProgress && state().isLoaded() && (bytesSinceSaved >= snapshotIntervalBytes() || hasShrunk())) {
-            savedIndex = state().committedIndex();
-            peakHeapBytes = heapBytes();
-            saveInProgress = true;
-            bytesSinceSaved = 0;
-            var snapshot = new ProducerSnapshotStore.Snapshot(
-                    state().committedIndex(), state().loadedState().committedCopy());
-            CompletableFuture<Void> written =
-                    CompletableFuture.runAsync(() -> snapshots().write(snapshot), this::runInChild);
-            saving = written;
-            actor.pipeToSelf(written, (done, failure) -> new Saved(failure));
+            save(true);
         }
+    }
+
+    /** Saves the state of a replica that is about to stop, so that its next start need not replay the log. */
+    public void saveBeforeStop() {
+        if (state != null && !saveInProgress && state().isLoaded() && bytesSinceSaved >= REPLAY_BYTES_MIN) {
+            save(false);
+        }
+    }
+
+    private void save(boolean durably) {
+        savedIndex = state().committedIndex();
+        peakHeapBytes = heapBytes();
+        saveInProgress = true;
+        bytesSinceSaved = 0;
+        var snapshot = new ProducerSnapshotStore.Snapshot(
+                state().committedIndex(), state().loadedState().committedCopy());
+        CompletableFuture<Void> written =
+                CompletableFuture.runAsync(() -> snapshots().write(snapshot, durably), this::runInChild);
+        saving = written;
+        actor.pipeToSelf(written, (done, failure) -> new Saved(failure));
     }
 
     /**

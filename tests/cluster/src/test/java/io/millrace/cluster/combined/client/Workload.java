@@ -23,6 +23,7 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /** What all clients of a run share, through all epochs: the history, the topics and the format of records. Thread-safe. */
@@ -44,6 +45,8 @@ public final class Workload {
     static final int TENANTS = 10;
     static final int HEALTHY_TENANT = TENANTS;
     private static final int SHARED_KEYS = 12;
+    private static final int KEY_ATTEMPTS = 30;
+    private static final long TURN_MICROS = 2_500_000;
     private static final int IDLE_AFTER_WRITES = 60;
 
     /** Timestamps lie this far in the past, which distinguishes them from the broker's. */
@@ -125,8 +128,12 @@ public final class Workload {
     ProducerRecord newRecord(Random random, String topic, int tenant, Job job, boolean sharesKey) {
         long id = lastId.incrementAndGet();
         // With key order, a deferred job would block its key until the end.
-        String key = sharesKey && job != Job.IS_DEFERRED ? "shared-" + random.nextInt(SHARED_KEYS) : "key-" + id;
-        int partition = Math.floorMod(key.hashCode(), partitions.getOrDefault(topic, 1));
+        String key = chooseKey(
+                topic,
+                attempt -> sharesKey && job != Job.IS_DEFERRED
+                        ? "shared-" + random.nextInt(SHARED_KEYS)
+                        : "key-" + id + "-".repeat(attempt));
+        int partition = partitionOf(topic, key);
         if (partition == INITIAL_PARTITIONS - 1 && id > IDLE_AFTER_WRITES && plan.has(Feature.IDLE_PARTITIONS)) {
             partition = 0;
             exercised(Feature.IDLE_PARTITIONS);
@@ -140,6 +147,21 @@ public final class Workload {
                 .withHeader("id", Bytes.utf8(Long.toString(id)))
                 .withHeader("priority", Bytes.utf8(Integer.toString(priority)))
                 .withHeader("job-in-" + topic, Bytes.utf8(job.name()));
+    }
+
+    /** With passivation, the partitions get their records in turns, so that the others become passive meanwhile. */
+    private String chooseKey(String topic, IntFunction<String> candidates) {
+        long turn = history.now() / TURN_MICROS % partitions.getOrDefault(topic, 1);
+        for (int attempt = 0; ; attempt++) {
+            String key = candidates.apply(attempt);
+            if (!plan.has(Feature.PASSIVATION) || partitionOf(topic, key) == turn || attempt == KEY_ATTEMPTS) {
+                return key;
+            }
+        }
+    }
+
+    private int partitionOf(String topic, String key) {
+        return Math.floorMod(key.hashCode(), partitions.getOrDefault(topic, 1));
     }
 
     /** With schema validation, a value starts with a zero byte and the schema's id. */

@@ -15,6 +15,7 @@ public enum Feature {
     CLUSTER_DEFAULTS(50),
     QUOTAS(35),
     IDLE_PARTITIONS(50),
+    PASSIVATION(60),
 
     // Writers. Millrace's idempotent producer always runs.
     KAFKA_PRODUCER(50),

@@ -1,0 +1,35 @@
+package io.millrace.partition.hosting;
+
+import akka.actor.typed.ActorRef;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.ReplicaSummary;
+import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.raft.passivation.IdleState;
+import java.util.Optional;
+
+/**
+ * The broker's side of one replica. The replica's actors call it on their own threads, so no method may block. An owner
+ * that never passivates its replica needs only {@link #onLeaderObserved}.
+ */
+@FunctionalInterface
+public interface ReplicaOwner {
+    void onLeaderObserved(LeaderObserved observed);
+
+    /** Reports a new instance of the replica. Requests may go to it directly, and all else goes to its supervisor. */
+    default void onStarted(ActorRef<ReplicaMessage> supervisor, ActorRef<ReplicaMessage> replica) {}
+
+    /** Returns whether the starting replica should campaign without waiting for an election timeout. */
+    default boolean campaignsAtOnce(boolean isPreferredLeader) {
+        return isPreferredLeader;
+    }
+
+    /** Responds to a check, unless the replica stops for it. The state is present if the replica is idle. */
+    default void onChecked(PassivationCheck check, Optional<IdleState> idle) {}
+
+    /** Returns a request that a stopping replica has not served. */
+    default void onReturned(PartitionCommand request) {}
+
+    /** Reports that all actors have stopped. The summary is present if the replica has passivated. */
+    default void onStopped(Optional<ReplicaSummary> summary) {}
+}

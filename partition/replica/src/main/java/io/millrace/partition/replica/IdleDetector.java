@@ -1,0 +1,90 @@
+package io.millrace.partition.replica;
+
+import io.millrace.partition.replica.api.ReplicaSummary;
+import io.millrace.partition.replica.compaction.ReplicaCompaction;
+import io.millrace.raft.log.storage.DiskSpace;
+import io.millrace.raft.passivation.IdleState;
+import java.util.function.Function;
+import java.util.function.LongPredicate;
+import java.util.function.LongSupplier;
+
+/** The part of a replica that decides whether it has been idle for long enough to passivate, and until when. */
+final class IdleDetector {
+    /** Work that is further away than these 35 years is never due. */
+    private static final long HORIZON_MILLIS = 1L << 40;
+
+    private final ReplicaState state;
+    private final RetentionEnforcer retention;
+    private final ReplicaCompaction compaction;
+    private final LongSupplier monotonicMillis;
+
+    // Cached reads bypass the replica, so use is detected by comparing counters between checks.
+    private long seenBytesOut;
+    private long seenLedIndex;
+    private long lastUseMillis = Long.MIN_VALUE / 2;
+
+    IdleDetector(
+            ReplicaState state,
+            RetentionEnforcer retention,
+            ReplicaCompaction compaction,
+            LongSupplier monotonicMillis) {
+        this.state = state;
+        this.retention = retention;
+        this.compaction = compaction;
+        this.monotonicMillis = monotonicMillis;
+    }
+
+    /** Returns whether no client has used the replica for this long. A follower leaves writes to its leader's judgement. */
+    boolean isUnusedFor(long millis) {
+        long ledIndex = state.isLeader() ? state.commitIndex() : seenLedIndex;
+        long bytesOut = state.load().bytesOut();
+        if (ledIndex != seenLedIndex || bytesOut != seenBytesOut) {
+            seenLedIndex = ledIndex;
+            seenBytesOut = bytesOut;
+            lastUseMillis = monotonicMillis.getAsLong();
+        }
+        return monotonicMillis.getAsLong() - lastUseMillis >= millis;
+    }
+
+    /** Returns whether a summary can stand in for the replica, and no cleanup is due. */
+    boolean hasNoWork(long nowMillis, DiskSpace space) {
+        boolean decidesRetention = state.isLeader() || space != DiskSpace.NORMAL;
+        return nowMillis > 0
+                && state.isLogStartOffsetKnown()
+                && state.transactions().isPresent()
+                && state.openTransactions() == 0
+                && state.manifest() == null
+                && !retention.isBusy()
+                && !(decidesRetention && retention.expiresAt(space).test(nowMillis))
+                && !cleansAt(space).test(nowMillis);
+    }
+
+    /** Reads the log's state now, while it is open. The result adds the Raft member's part of the summary. */
+    Function<IdleState, ReplicaSummary> summarize(long nowMillis) {
+        long startOffset = state.logStartOffset();
+        long endOffset = state.offsets().highWatermark();
+        long sizeBytes = state.log().sizeBytes();
+        long settings = state.spec().cleanupSettings();
+        long retentionMillis = firstTime(nowMillis, retention.expiresAt(DiskSpace.NORMAL));
+        long cleanupMillis = firstTime(nowMillis, cleansAt(DiskSpace.NORMAL));
+        long lowDiskMillis = firstTime(nowMillis, cleansAt(DiskSpace.LOW).or(retention.expiresAt(DiskSpace.LOW)));
+        return raft -> new ReplicaSummary(
+                raft, startOffset, endOffset, sizeBytes, settings, retentionMillis, cleanupMillis, lowDiskMillis);
+    }
+
+    private LongPredicate cleansAt(DiskSpace space) {
+        return retention.changesSegmentsAt(space).or(compaction.hasWorkAt(space));
+    }
+
+    /** Bisects the time with the rules that do the work, so that the deadlines need no second copy of those rules. */
+    private static long firstTime(long nowMillis, LongPredicate isDue) {
+        long dueMillis = nowMillis + HORIZON_MILLIS;
+        if (!isDue.test(dueMillis)) {
+            return ReplicaSummary.NEVER;
+        }
+        for (long step = HORIZON_MILLIS / 2; step > 0; step /= 2) {
+            dueMillis -= isDue.test(dueMillis - step) ? step : 0;
+        }
+        return dueMillis;
+    }
+}
