@@ -113,7 +113,7 @@ final class ProcessResources implements AutoCloseable {
         PeerId self = listeners.peers().self();
         ActorSystemSetup setup = ActorSystemSetup.create(
                 BootstrapSetup.create(AkkaMembers.withBootId(settings.akka(), self.bootId()))
-                        .withClassloader(ProcessResources.class.getClassLoader()),
+                        .withClassloader(new AkkaClassLoader()),
                 PeerMessaging.setup(listeners.peers()),
                 management,
                 bootstrap,

@@ -18,6 +18,7 @@ import io.millrace.requests.request.RequestParser;
 import java.lang.reflect.Field;
 import java.lang.reflect.ParameterizedType;
 import java.nio.ByteBuffer;
+import java.util.Map;
 import java.util.stream.Stream;
 
 /**
@@ -26,6 +27,22 @@ import java.util.stream.Stream;
  * it references the bytes fields instead of copying them. It parses with {@link RequestParser}.
  */
 final class AliasingSerializer<T extends Message> implements ProtobufSerializer<T> {
+    private static final Map<String, Class<?>> SERIALIZERS = Map.of(
+            MessageService.name,
+            MessageService.Serializers.class,
+            ClusterService.name,
+            ClusterService.Serializers.class,
+            AdminService.name,
+            AdminService.Serializers.class,
+            QueueService.name,
+            QueueService.Serializers.class,
+            GroupService.name,
+            GroupService.Serializers.class,
+            TransactionService.name,
+            TransactionService.Serializers.class,
+            SecurityService.name,
+            SecurityService.Serializers.class);
+
     private final T prototype;
 
     private AliasingSerializer(T prototype) {
@@ -33,25 +50,20 @@ final class AliasingSerializer<T extends Message> implements ProtobufSerializer<
     }
 
     /**
-     * Installs this serializer for all requests, and for the responses that carry records. This affects all servers in
+     * Installs this serializer for a service's requests, and for the responses that carry records. This affects all servers in
      * the process, because the generated handlers use static serializers.
      */
-    static void install() {
-        Stream.of(
-                        MessageService.Serializers.class,
-                        ClusterService.Serializers.class,
-                        AdminService.Serializers.class,
-                        QueueService.Serializers.class,
-                        GroupService.Serializers.class,
-                        TransactionService.Serializers.class,
-                        SecurityService.Serializers.class)
+    static void installFor(String service) {
+        Stream.ofNullable(SERIALIZERS.get(service))
                 .flatMap(serializers -> Stream.of(serializers.getFields()))
                 .filter(field -> field.getName().endsWith("RequestSerializer"))
                 .forEach(AliasingSerializer::install);
-        MessageService.Serializers.FetchResponseSerializer =
-                new AliasingSerializer<>(FetchResponse.getDefaultInstance());
-        MessageService.Serializers.FetchStreamResponseSerializer =
-                new AliasingSerializer<>(FetchStreamResponse.getDefaultInstance());
+        if (service.equals(MessageService.name)) {
+            MessageService.Serializers.FetchResponseSerializer =
+                    new AliasingSerializer<>(FetchResponse.getDefaultInstance());
+            MessageService.Serializers.FetchStreamResponseSerializer =
+                    new AliasingSerializer<>(FetchStreamResponse.getDefaultInstance());
+        }
     }
 
     private static void install(Field serializer) {

@@ -51,11 +51,15 @@ import io.millrace.requests.request.RequestContext;
 import io.millrace.requests.share.ReceiveApi;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPipeline;
-import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /** All gRPC services of a broker, as a protocol of the client port. Thread-safe. */
 public final class GrpcServer implements ClientProtocol {
@@ -76,6 +80,9 @@ public final class GrpcServer implements ClientProtocol {
     /** The heap per open call. An idle stream needs about 18 KiB, so all calls use under a third of the heap. */
     private static final int HEAP_BYTES_PER_CALL = 64 << 10;
 
+    private record Service(
+            ServiceDescription description, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {}
+
     private final CallMemoryRegistry accounts;
     private final ClusterIdFilter clusterIdFilter;
     private final AccessControl access;
@@ -91,7 +98,7 @@ public final class GrpcServer implements ClientProtocol {
      * @param ready whether the broker is ready to serve clients
      */
     public GrpcServer(ActorSystem<?> system, LiveSettings live, Apis apis, BooleanSupplier ready) {
-        AliasingSerializer.install();
+
         var errors = GrpcErrors.handler(apis.errors());
         this.accounts = new CallMemoryRegistry(apis.responseMemory());
         this.clusterIdFilter = new ClusterIdFilter(apis.clusterId());
@@ -100,90 +107,106 @@ public final class GrpcServer implements ClientProtocol {
         this.receive = apis.queues().streams();
         this.access = apis.access();
         this.consume = apis.consume();
-        this.health = new HealthGrpcService(
-                ready,
-                Set.of(
-                        MessageService.name,
-                        ClusterService.name,
-                        AdminService.name,
-                        SchedulerService.name,
-                        RouteService.name,
-                        SchemaService.name,
-                        BackupService.name,
-                        StandbyService.name,
-                        QueueService.name,
-                        TraceService.name,
-                        GroupService.name,
-                        TransactionService.name,
-                        SecurityService.name));
+        Map<String, Supplier<Service>> own = servicesOf(apis, system);
+        this.health = new HealthGrpcService(ready, own.keySet());
+        Map<String, Supplier<List<GrpcMethod>>> all = new HashMap<>();
+        own.forEach((name, service) -> all.put(name, () -> methodsOf(service.get())));
+        all.put(HealthGrpcService.NAME, () -> health.methods(errors, system));
+        ReflectionGrpcService.NAMES.forEach(
+                name -> all.put(name, () -> ReflectionGrpcService.methods(descriptorsOf(own), errors, system)));
+        this.transport = new GrpcTransport(all, transportOptions(system, live, apis));
+    }
 
-        List<GrpcMethod> methods = new ArrayList<>();
-        methods.addAll(methodsOf(
-                MessageService.description, MessageServicePowerApiHandlerFactory.create(messages, errors, system)));
-        methods.addAll(methodsOf(
-                ClusterService.description,
-                ClusterServicePowerApiHandlerFactory.create(new ClusterGrpcService(apis.cluster()), errors, system)));
-        methods.addAll(methodsOf(
-                AdminService.description,
-                AdminServicePowerApiHandlerFactory.create(
-                        new AdminGrpcService(apis.admin(), apis.clusterAdmin(), apis.stalledWrites()),
-                        errors,
-                        system)));
-        methods.addAll(methodsOf(
-                QueueService.description,
-                QueueServicePowerApiHandlerFactory.create(
-                        new QueueGrpcService(apis.queues(), accounts), errors, system)));
-        methods.addAll(methodsOf(
-                GroupService.description,
-                GroupServicePowerApiHandlerFactory.create(
-                        new GroupGrpcService(apis.groups(), consume, accounts), errors, system)));
-        methods.addAll(methodsOf(
-                SchedulerService.description,
-                SchedulerServicePowerApiHandlerFactory.create(
-                        new SchedulerGrpcService(apis.scheduler(), accounts), errors, system)));
-        methods.addAll(methodsOf(
-                TransactionService.description,
-                TransactionServicePowerApiHandlerFactory.create(
-                        new TransactionGrpcService(apis.transactions()), errors, system)));
-        methods.addAll(methodsOf(
-                SecurityService.description,
-                SecurityServicePowerApiHandlerFactory.create(
-                        new SecurityGrpcService(apis.security()), errors, system)));
-        methods.addAll(methodsOf(
-                RouteService.description,
-                RouteServicePowerApiHandlerFactory.create(new RouteGrpcService(apis.routes()), errors, system)));
-        methods.addAll(methodsOf(
-                BackupService.description,
-                BackupServicePowerApiHandlerFactory.create(new BackupGrpcService(apis), errors, system)));
-        methods.addAll(methodsOf(
-                TraceService.description,
-                TraceServicePowerApiHandlerFactory.create(new TraceGrpcService(apis.traces()), errors, system)));
-        methods.addAll(methodsOf(
-                SchemaService.description,
-                SchemaServicePowerApiHandlerFactory.create(new SchemaGrpcService(apis.schemas()), errors, system)));
-        methods.addAll(methodsOf(
-                StandbyService.description,
-                StandbyServicePowerApiHandlerFactory.create(new StandbyGrpcService(apis.standby()), errors, system)));
-        methods.addAll(health.methods(errors, system));
-        methods.addAll(ReflectionGrpcService.methods(
-                List.of(
-                        descriptorOf(MessageService.description),
-                        descriptorOf(ClusterService.description),
-                        descriptorOf(AdminService.description),
-                        descriptorOf(SchedulerService.description),
-                        descriptorOf(RouteService.description),
-                        descriptorOf(SchemaService.description),
-                        descriptorOf(BackupService.description),
-                        descriptorOf(StandbyService.description),
-                        descriptorOf(QueueService.description),
-                        descriptorOf(TraceService.description),
-                        descriptorOf(GroupService.description),
-                        descriptorOf(TransactionService.description),
-                        descriptorOf(SecurityService.description),
-                        HealthGrpcService.SERVICE),
-                errors,
-                system));
-        this.transport = new GrpcTransport(methods, transportOptions(system, live, apis));
+    private Map<String, Supplier<Service>> servicesOf(Apis apis, ActorSystem<?> system) {
+        var errors = GrpcErrors.handler(apis.errors());
+        Map<String, Supplier<Service>> services = new LinkedHashMap<>();
+        services.put(
+                MessageService.name,
+                () -> new Service(
+                        MessageService.description,
+                        MessageServicePowerApiHandlerFactory.create(messages, errors, system)));
+        services.put(
+                ClusterService.name,
+                () -> new Service(
+                        ClusterService.description,
+                        ClusterServicePowerApiHandlerFactory.create(
+                                new ClusterGrpcService(apis.cluster()), errors, system)));
+        services.put(
+                AdminService.name,
+                () -> new Service(
+                        AdminService.description,
+                        AdminServicePowerApiHandlerFactory.create(
+                                new AdminGrpcService(apis.admin(), apis.clusterAdmin(), apis.stalledWrites()),
+                                errors,
+                                system)));
+        services.put(
+                SchedulerService.name,
+                () -> new Service(
+                        SchedulerService.description,
+                        SchedulerServicePowerApiHandlerFactory.create(
+                                new SchedulerGrpcService(apis.scheduler(), accounts), errors, system)));
+        services.put(
+                RouteService.name,
+                () -> new Service(
+                        RouteService.description,
+                        RouteServicePowerApiHandlerFactory.create(
+                                new RouteGrpcService(apis.routes()), errors, system)));
+        services.put(
+                SchemaService.name,
+                () -> new Service(
+                        SchemaService.description,
+                        SchemaServicePowerApiHandlerFactory.create(
+                                new SchemaGrpcService(apis.schemas()), errors, system)));
+        services.put(
+                BackupService.name,
+                () -> new Service(
+                        BackupService.description,
+                        BackupServicePowerApiHandlerFactory.create(new BackupGrpcService(apis), errors, system)));
+        services.put(
+                StandbyService.name,
+                () -> new Service(
+                        StandbyService.description,
+                        StandbyServicePowerApiHandlerFactory.create(
+                                new StandbyGrpcService(apis.standby()), errors, system)));
+        services.put(
+                QueueService.name,
+                () -> new Service(
+                        QueueService.description,
+                        QueueServicePowerApiHandlerFactory.create(
+                                new QueueGrpcService(apis.queues(), accounts), errors, system)));
+        services.put(
+                TraceService.name,
+                () -> new Service(
+                        TraceService.description,
+                        TraceServicePowerApiHandlerFactory.create(
+                                new TraceGrpcService(apis.traces()), errors, system)));
+        services.put(
+                GroupService.name,
+                () -> new Service(
+                        GroupService.description,
+                        GroupServicePowerApiHandlerFactory.create(
+                                new GroupGrpcService(apis.groups(), consume, accounts), errors, system)));
+        services.put(
+                TransactionService.name,
+                () -> new Service(
+                        TransactionService.description,
+                        TransactionServicePowerApiHandlerFactory.create(
+                                new TransactionGrpcService(apis.transactions()), errors, system)));
+        services.put(
+                SecurityService.name,
+                () -> new Service(
+                        SecurityService.description,
+                        SecurityServicePowerApiHandlerFactory.create(
+                                new SecurityGrpcService(apis.security()), errors, system)));
+        return services;
+    }
+
+    private static List<ServiceDescriptor> descriptorsOf(Map<String, Supplier<Service>> services) {
+        return Stream.concat(
+                        services.values().stream()
+                                .map(service -> descriptorOf(service.get().description())),
+                        Stream.of(HealthGrpcService.descriptor()))
+                .toList();
     }
 
     /** Refuses every call of a copier that has been replaced, also those that any client may make in a standby. */
@@ -219,10 +242,10 @@ public final class GrpcServer implements ClientProtocol {
                 SystemMaterializer.get(system).materializer());
     }
 
-    private List<GrpcMethod> methodsOf(
-            ServiceDescription service, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {
-        Function<HttpRequest, CompletionStage<HttpResponse>> filtered = clusterIdFilter.around(handler);
-        return descriptorOf(service).getMethods().stream()
+    private List<GrpcMethod> methodsOf(Service service) {
+        AliasingSerializer.installFor(service.description().name());
+        Function<HttpRequest, CompletionStage<HttpResponse>> filtered = clusterIdFilter.around(service.handler());
+        return descriptorOf(service.description()).getMethods().stream()
                 .map(method -> methodOf(method, filtered))
                 .toList();
     }

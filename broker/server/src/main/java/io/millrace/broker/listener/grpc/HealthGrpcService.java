@@ -78,12 +78,18 @@ final class HealthGrpcService {
             }
             """;
 
-    static final ServiceDescriptor SERVICE = parseService();
+    static final String NAME = "grpc.health.v1.Health";
 
-    private static final MethodDescriptor CHECK = SERVICE.findMethodByName("Check");
-    private static final MethodDescriptor WATCH = SERVICE.findMethodByName("Watch");
-    private static final FieldDescriptor SERVICE_FIELD = CHECK.getInputType().findFieldByName("service");
-    private static final FieldDescriptor STATUS_FIELD = CHECK.getOutputType().findFieldByName("status");
+    /** A holder, so that the descriptor is parsed at its first use. */
+    private static final class Proto {
+        static final ServiceDescriptor SERVICE = parseService();
+
+        static final MethodDescriptor CHECK = SERVICE.findMethodByName("Check");
+        static final MethodDescriptor WATCH = SERVICE.findMethodByName("Watch");
+        static final FieldDescriptor SERVICE_FIELD = CHECK.getInputType().findFieldByName("service");
+        static final FieldDescriptor STATUS_FIELD = CHECK.getOutputType().findFieldByName("status");
+    }
+
     private static final Duration WATCH_INTERVAL = Duration.ofMillis(500);
 
     private enum ServingStatus {
@@ -109,13 +115,17 @@ final class HealthGrpcService {
     List<GrpcMethod> methods(
             Function<ActorSystem, Function<Throwable, Trailers>> errors, ClassicActorSystemProvider system) {
         GrpcProtocolWriter writer = GrpcProtocolNative.newWriter(Identity$.MODULE$);
-        ProtobufSerializer<DynamicMessage> responses = serializerOf(CHECK.getOutputType());
+        ProtobufSerializer<DynamicMessage> responses = serializerOf(Proto.CHECK.getOutputType());
         return List.of(
-                GrpcMethod.of(CHECK, false, (request, caller, memory, ended) -> serviceOf(request, system)
+                GrpcMethod.of(Proto.CHECK, false, (request, caller, memory, ended) -> serviceOf(request, system)
                         .thenApply(name -> GrpcMarshalling.marshal(check(name), responses, writer, system, errors))),
-                GrpcMethod.of(WATCH, false, (request, caller, memory, ended) -> serviceOf(request, system)
+                GrpcMethod.of(Proto.WATCH, false, (request, caller, memory, ended) -> serviceOf(request, system)
                         .thenApply(name ->
                                 GrpcMarshalling.marshalStream(watch(name), responses, writer, system, errors))));
+    }
+
+    static ServiceDescriptor descriptor() {
+        return Proto.SERVICE;
     }
 
     /** Ends all watches. */
@@ -156,15 +166,15 @@ final class HealthGrpcService {
     private static CompletionStage<String> serviceOf(HttpRequest request, ClassicActorSystemProvider system) {
         return GrpcMarshalling.unmarshal(
                         request.entity(),
-                        new SmallRequestSerializer<>(serializerOf(CHECK.getInputType())),
+                        new SmallRequestSerializer<>(serializerOf(Proto.CHECK.getInputType())),
                         SystemMaterializer.get(system).materializer(),
                         GrpcProtocolNative.newReader(Identity$.MODULE$))
-                .thenApply(message -> (String) message.getField(SERVICE_FIELD));
+                .thenApply(message -> (String) message.getField(Proto.SERVICE_FIELD));
     }
 
     private static DynamicMessage responseOf(ServingStatus status) {
-        return DynamicMessage.newBuilder(CHECK.getOutputType())
-                .setField(STATUS_FIELD, STATUS_FIELD.getEnumType().findValueByName(status.name()))
+        return DynamicMessage.newBuilder(Proto.CHECK.getOutputType())
+                .setField(Proto.STATUS_FIELD, Proto.STATUS_FIELD.getEnumType().findValueByName(status.name()))
                 .build();
     }
 

@@ -27,14 +27,8 @@ import scala.jdk.javaapi.CollectionConverters;
  */
 final class ReflectionGrpcService {
     /** Both versions have the same messages. */
-    private static final List<String> PATHS = List.of(
-            "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
-            "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo");
-
-    private static final List<FileDescriptor> ERROR_FILES = List.of(
-            com.google.rpc.Status.getDescriptor().getFile(),
-            ErrorInfo.getDescriptor().getFile(),
-            Rejections.getDescriptor().getFile());
+    static final List<String> NAMES =
+            List.of("grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection");
 
     private ReflectionGrpcService() {}
 
@@ -42,8 +36,11 @@ final class ReflectionGrpcService {
             List<ServiceDescriptor> services,
             Function<ActorSystem, Function<Throwable, Trailers>> errors,
             ClassicActorSystemProvider system) {
-        List<FileDescriptor> files = Stream.concat(
-                        services.stream().map(ServiceDescriptor::getFile), ERROR_FILES.stream())
+        Stream<FileDescriptor> errorFiles = Stream.of(
+                com.google.rpc.Status.getDescriptor().getFile(),
+                ErrorInfo.getDescriptor().getFile(),
+                Rejections.getDescriptor().getFile());
+        List<FileDescriptor> files = Stream.concat(services.stream().map(ServiceDescriptor::getFile), errorFiles)
                 .flatMap(ReflectionGrpcService::withImports)
                 .toList();
         List<String> names =
@@ -62,8 +59,8 @@ final class ReflectionGrpcService {
                         GrpcProtocolNative.newWriter(Identity$.MODULE$),
                         system,
                         errors));
-        return PATHS.stream()
-                .map(path -> new GrpcMethod(path, true, false, handler))
+        return NAMES.stream()
+                .map(name -> new GrpcMethod("/" + name + "/ServerReflectionInfo", true, false, handler))
                 .toList();
     }
 

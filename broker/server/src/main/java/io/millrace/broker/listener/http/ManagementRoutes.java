@@ -14,6 +14,7 @@ import akka.http.javadsl.server.Route;
 import akka.management.cluster.javadsl.ClusterHttpManagementRoutes;
 import akka.management.javadsl.ManagementRouteProvider;
 import akka.management.javadsl.ManagementRouteProviderSettings;
+import com.google.common.base.Suppliers;
 import io.millrace.node.error.ApiException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -22,15 +23,19 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /**
  * The router that dispatches HTTP requests to an {@link HttpEndpoint}. Akka Management creates this class by its name
  * in {@code millrace-akka.conf}.
  */
 public final class ManagementRoutes extends AllDirectives implements ManagementRouteProvider {
-    private final List<HttpEndpoint> endpoints;
+    private final List<HttpEndpoint> probes;
+    /** Created for the first request that is not a probe, because that loads the classes of all messages. */
+    private final Supplier<List<HttpEndpoint>> endpoints;
+
     private final boolean allowsChanges;
-    private final Route akkaClusterRoutes;
+    private final Supplier<Route> akkaClusterRoutes;
 
     public ManagementRoutes(ExtendedActorSystem system) {
         ManagementBackend.Components components = system.settings()
@@ -38,12 +43,17 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
                 .get(ManagementBackend.class)
                 .orElseThrow(() -> new IllegalStateException("the actor system does not belong to a broker"))
                 .components();
-        this.endpoints = new ArrayList<>(endpoints(components));
-        this.endpoints.addAll(new RegistryEndpoints(
-                        components.apis().schemas(), components.apis().clusterId())
-                .endpoints());
+        this.probes = ProbeEndpoints.endpoints(components);
+        this.endpoints = Suppliers.memoize(() -> {
+            List<HttpEndpoint> all = new ArrayList<>(endpoints(components));
+            all.addAll(new RegistryEndpoints(
+                            components.apis().schemas(), components.apis().clusterId())
+                    .endpoints());
+            return all;
+        })::get;
         this.allowsChanges = components.allowsChanges();
-        this.akkaClusterRoutes = ClusterHttpManagementRoutes.readOnly(Cluster.get(system));
+        this.akkaClusterRoutes =
+                Suppliers.memoize(() -> ClusterHttpManagementRoutes.readOnly(Cluster.get(system)))::get;
     }
 
     /** Returns the endpoints of the OpenAPI document. Confluent specifies those of the schema registry. */
@@ -63,20 +73,24 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
         return extractRequest(request -> {
             List<String> segments = new ArrayList<>();
             request.getUri().pathSegments().forEach(segments::add);
-            boolean isOtherProviders = !segments.isEmpty()
-                    && ManagementServer.OTHER_PROVIDERS.containsKey(segments.get(0))
-                    && endpoints.stream()
-                            .allMatch(endpoint -> endpoint.match(segments).isEmpty());
-            return isOtherProviders
-                    ? akkaClusterRoutes // they reject /bootstrap, which has its own provider
+            String first = segments.isEmpty() ? "" : segments.get(0);
+            if (first.equals("bootstrap")) {
+                return reject(); // It has its own provider.
+            }
+            return ManagementServer.OTHER_PROVIDERS.containsKey(first) && !matchesAny(endpoints.get(), segments)
+                    ? akkaClusterRoutes.get()
                     : completeWithFuture(dispatch(request, segments)
                             .exceptionally(thrown -> ErrorResponses.of(ApiException.unwrap(thrown))));
         });
     }
 
+    private static boolean matchesAny(List<HttpEndpoint> candidates, List<String> segments) {
+        return candidates.stream().anyMatch(endpoint -> endpoint.match(segments).isPresent());
+    }
+
     private CompletionStage<HttpResponse> dispatch(HttpRequest request, List<String> segments) {
         Set<HttpMethod> otherMethods = new LinkedHashSet<>();
-        for (HttpEndpoint endpoint : endpoints) {
+        for (HttpEndpoint endpoint : matchesAny(probes, segments) ? probes : endpoints.get()) {
             Optional<List<String>> parameters = endpoint.match(segments);
             if (parameters.isPresent() && endpoint.method().equals(request.method())) {
                 return dispatch(endpoint, parameters.get(), request);

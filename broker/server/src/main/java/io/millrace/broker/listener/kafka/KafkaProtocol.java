@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.kafka;
 
+import com.google.common.base.Suppliers;
 import io.millrace.broker.listener.kafka.admin.AdminHandlers;
 import io.millrace.broker.listener.kafka.group.ConsumerGroupHandlers;
 import io.millrace.broker.listener.kafka.group.GroupHandlers;
@@ -16,10 +17,10 @@ import io.millrace.node.config.LiveSettings;
 import io.millrace.protocol.record.RecordLimits;
 import io.millrace.requests.Apis;
 import io.millrace.requests.metrics.ClientPortMeters;
-import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPipeline;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /** The Kafka protocol on the client port. Thread-safe. */
 public final class KafkaProtocol implements ClientProtocol {
@@ -29,12 +30,14 @@ public final class KafkaProtocol implements ClientProtocol {
     /** A connection stops reading at this fraction of the limit at which the API would reject its writes. */
     private static final int CONNECTION_BYTES_DIVISOR = 4;
 
-    private final KafkaService service;
+    /** Created for the first connection, because it loads several hundred classes. */
+    private final Supplier<KafkaService> service;
+
     private final OpenConnections connections = new OpenConnections();
 
     /** Creates the protocol. The queues' executor parses the requests and runs their handlers. */
     public KafkaProtocol(Apis apis, LiveSettings live, FrameQueue.Shared queues, ClientPortMeters meters) {
-        this(new KafkaService(
+        this.service = Suppliers.memoize(() -> new KafkaService(
                 handlers(apis, live),
                 new VersionNegotiation.Identity(apis.clusterId(), live.startup().brokerId()),
                 apis.authenticator(),
@@ -47,12 +50,12 @@ public final class KafkaProtocol implements ClientProtocol {
                 live.get().clientListener().kafkaReceiveBufferBytes(),
                 live.get().clientListener().connectionBytesMax() / CONNECTION_BYTES_DIVISOR,
                 Math.min(live.get().requestBytesMax(), RecordLimits.ORDINARY_REQUEST_BYTES_MAX),
-                live.get().kafkaProduceBytesMax()));
-        meters.kafkaApi(ApiKeys.API_VERSIONS.name); // The other series appear with their first request.
+                live.get().kafkaProduceBytesMax()))::get;
+        meters.kafkaApi("ApiVersions"); // The other series appear with their first request.
     }
 
     KafkaProtocol(KafkaService service) {
-        this.service = service;
+        this.service = () -> service;
     }
 
     private static KafkaHandlers handlers(Apis apis, LiveSettings live) {
@@ -80,7 +83,7 @@ public final class KafkaProtocol implements ClientProtocol {
 
     @Override
     public void install(ChannelPipeline pipeline, ClientConnection connection) {
-        var handler = new KafkaConnection(pipeline.channel(), connection, service);
+        var handler = new KafkaConnection(pipeline.channel(), connection, service.get());
         pipeline.addLast(handler.decoder(), handler);
         connections.add(pipeline.channel(), handler::stop);
     }

@@ -3,6 +3,7 @@ package io.millrace.broker.listener.grpc.transport;
 import akka.grpc.Trailers;
 import akka.http.javadsl.model.HttpRequest;
 import akka.stream.Materializer;
+import com.google.common.base.Suppliers;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.ClientProtocol;
 import io.millrace.broker.listener.net.CloseCause;
@@ -15,6 +16,7 @@ import io.millrace.node.security.authentication.Authenticator;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPipeline;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -28,6 +30,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -59,7 +62,9 @@ public final class GrpcTransport implements ClientProtocol {
     /** A method, and the part of its requests that never changes. */
     record Route(GrpcMethod method, HttpRequest template) {}
 
-    private final Map<String, Route> routes;
+    /** By service and path. */
+    private final Map<String, Supplier<Map<String, Route>>> routes = new HashMap<>();
+
     private final Options options;
     private final WorkBacklog queued;
     private final Set<GrpcConnectionHandler> connections = ConcurrentHashMap.newKeySet();
@@ -67,10 +72,14 @@ public final class GrpcTransport implements ClientProtocol {
     private final CompletableFuture<Void> drained = new CompletableFuture<>();
     private volatile boolean draining;
 
-    public GrpcTransport(List<GrpcMethod> methods, Options options) {
-        this.routes = methods.stream()
-                .collect(Collectors.toMap(
-                        GrpcMethod::path, method -> new Route(method, HttpRequest.POST(method.path()))));
+    /**
+     * Creates the transport.
+     *
+     * @param services creates the methods of each service, by its full name. That loads many classes, so it happens at
+     *     the service's first call.
+     */
+    public GrpcTransport(Map<String, Supplier<List<GrpcMethod>>> services, Options options) {
+        services.forEach((name, methods) -> routes.put(name, Suppliers.memoize(() -> routesOf(methods.get()))::get));
         this.options = options;
         this.queued = new WorkBacklog("queued_grpc_calls", options.callsMax());
     }
@@ -121,7 +130,15 @@ public final class GrpcTransport implements ClientProtocol {
     }
 
     @Nullable Route routeOf(String path) {
-        return routes.get(path);
+        int serviceEnd = path.lastIndexOf('/');
+        Supplier<Map<String, Route>> service = serviceEnd < 1 ? null : routes.get(path.substring(1, serviceEnd));
+        return service == null ? null : service.get().get(path);
+    }
+
+    private static Map<String, Route> routesOf(List<GrpcMethod> methods) {
+        return methods.stream()
+                .collect(Collectors.toMap(
+                        GrpcMethod::path, method -> new Route(method, HttpRequest.POST(method.path()))));
     }
 
     /**

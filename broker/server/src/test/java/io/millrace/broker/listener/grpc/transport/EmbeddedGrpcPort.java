@@ -20,10 +20,13 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /** A client port without sockets and with virtual time. Everything runs on the test's thread. */
 final class EmbeddedGrpcPort {
@@ -83,12 +86,15 @@ final class EmbeddedGrpcPort {
         GrpcMethod.Handler echo = (request, connection, memory, ended) ->
                 CompletableFuture.completedFuture(responseOf(((HttpEntity.Strict) request.entity()).getData()));
         GrpcMethod.Handler manual = (request, connection, memory, ended) -> record(request.entity(), ended);
+        List<GrpcMethod> methods = List.of(
+                new GrpcMethod(ECHO, false, false, echo),
+                new GrpcMethod(HEALTH, false, false, echo),
+                new GrpcMethod(UNARY, false, false, manual),
+                new GrpcMethod(STREAM, true, true, manual));
+        Map<String, Supplier<List<GrpcMethod>>> services = new HashMap<>();
+        methods.forEach(method -> services.put(method.path().split("/", -1)[1], () -> methods));
         transport = new GrpcTransport(
-                List.of(
-                        new GrpcMethod(ECHO, false, false, echo),
-                        new GrpcMethod(HEALTH, false, false, echo),
-                        new GrpcMethod(UNARY, false, false, manual),
-                        new GrpcMethod(STREAM, true, true, manual)),
+                services,
                 new GrpcTransport.Options(
                         MESSAGE_BYTES_MAX,
                         CALLS_MAX,
