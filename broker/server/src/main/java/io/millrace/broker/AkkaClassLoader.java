@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.jar.JarFile;
 
 /**
- * The class loader of the actor system, which shows Akka only the manifests of its own jars. Akka reads all manifests to
- * check that its modules have the same version. For signed jars, that also verifies megabytes of signatures.
+ * The class loader of the actor system, which shows Akka only the manifests of its own jars. Akka reads all manifests
+ * to check that its modules have the same version. For signed jars, that also verifies megabytes of signatures.
  */
 final class AkkaClassLoader extends ClassLoader {
     static {

@@ -23,8 +23,11 @@ import org.jspecify.annotations.Nullable;
  *   <li>The leader stops when all followers that it can reach are passive.
  * </ol>
  *
- * <p>While a majority is passive with equal logs, nothing after those logs can be committed. One member of that
- * majority is then <em>advertised</em> to clients as the leader. It is the last leader if possible.
+ * <p>Two members are <em>equal</em> if both are passive and their logs end with the same entry. While a majority is
+ * equal, no later entry can be committed. The first member of that majority is then <em>advertised</em> to clients as
+ * the leader. The order starts with the last leader, and continues with the next higher broker ids.
+ *
+ * <p>A broker numbers the requests with which it asks for reports. Each such request is a <em>round</em>.
  */
 public final class Passivation {
     public enum Phase {
@@ -55,6 +58,8 @@ public final class Passivation {
     /** The reachable members whose state is known. The list is immutable, because that takes the least memory. */
     private List<Peer> peers = List.of();
 
+    private boolean resigned;
+
     public Passivation(int self) {
         this.self = self;
     }
@@ -67,6 +72,7 @@ public final class Passivation {
     public void onStarting() {
         phase = Phase.RUNNING;
         idle = null;
+        resigned = false;
     }
 
     /** Records whether a running member is idle. After {@link #onStopping}, this means that it has refused to stop. */
@@ -87,7 +93,9 @@ public final class Passivation {
 
     /** Returns what to report to the other members. */
     public MemberReport report() {
-        if (idle == null) {
+        if (resigned) {
+            return MemberReport.UNKNOWN;
+        } else if (idle == null) {
             return phase == Phase.CLOSED ? MemberReport.UNKNOWN : MemberReport.ACTIVE;
         }
         return new MemberReport(phase == Phase.PASSIVE ? Kind.PASSIVE : Kind.IDLE_LEADER, idle.last());
@@ -146,11 +154,24 @@ public final class Passivation {
     }
 
     /**
-     * Returns whether a majority was passive with this member's log after a round. The log then has every entry that was
-     * committed when that round began. This is the counterpart of ReadIndex (§6.4 of the Raft dissertation).
+     * Returns whether a majority has responded to a later round as equal members. The log then has every entry that was
+     * committed before that later round.
+     * This is the counterpart of ReadIndex (§6.4 of the Raft dissertation).
      */
     public boolean isConfirmedAfter(long round) {
         return phase == Phase.PASSIVE && isMajority(count(peer -> isEqual(peer) && peer.round() > round));
+    }
+
+    /** Returns whether enough members are reachable for the group to elect a leader. */
+    public boolean reachesMajority() {
+        return isMajority(count(peer -> true));
+    }
+
+    /**
+     * Lets the next member be advertised, because this broker is stopping. It does nothing if the others need this one.
+     */
+    public void resign() {
+        resigned = phase == Phase.PASSIVE && isMajority(count(this::isEqual) - 1);
     }
 
     /** Returns this broker, followed by those whose members are passive with the same log. */
@@ -161,8 +182,10 @@ public final class Passivation {
                 .toList();
     }
 
+    /** Returns whether this is the first of the equal members, and their leader has stopped too. */
     private boolean speaksForEqualMembers() {
         return phase == Phase.PASSIVE
+                && !resigned
                 && count(peer -> reports(peer, Kind.IDLE_LEADER)) == 0
                 && count(peer -> isEqual(peer) && rank(peer.broker()) < rank(self)) == 0;
     }

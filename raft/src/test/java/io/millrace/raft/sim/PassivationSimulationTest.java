@@ -11,7 +11,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 
-/** Runs {@link PassivationSimulation}, with and without planted bugs. {@code -Dsim.passivation.seeds=N} runs more seeds. */
+/**
+ * Runs {@link PassivationSimulation}, with and without planted bugs. {@code -Dsim.passivation.seeds=N} runs more seeds.
+ */
 class PassivationSimulationTest {
     private static final long SEEDS = Long.getLong("sim.passivation.seeds", 30);
     private static final String RULES = "io.millrace.raft.passivation.Passivation";

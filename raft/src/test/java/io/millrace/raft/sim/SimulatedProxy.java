@@ -20,8 +20,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The broker's side of a member that passivates. It runs the production {@link Passivation}, stores its summaries in the
- * production replica table, and exchanges reports over the simulated network.
+ * The broker's side of a member that passivates. It runs the production {@link Passivation}, stores its summaries in
+ * the production replica table, and exchanges reports over the simulated network.
  */
 final class SimulatedProxy {
     private static final long TICK_MICROS_MAX = 400_000;

@@ -7,7 +7,9 @@ import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
@@ -20,6 +22,12 @@ import org.slf4j.LoggerFactory;
 final class BrokerClassLoader extends URLClassLoader {
     private static final ClassLoader APPLICATION = BrokerClassLoader.class.getClassLoader();
     private static final String SHARED_PACKAGE = BrokerClassLoader.class.getPackageName();
+
+    /**
+     * These have most of the classes of a start. They come first, because each class is searched in all jars in order.
+     */
+    private static final Pattern BUSIEST_JARS = Pattern.compile(
+            "akka-|scala-library|millrace-|jackson-(core|databind)|logback-|netty-(common|buffer|transport)-\\d");
 
     private static EmbeddedBroker.@Nullable Factory factory;
 
@@ -64,7 +72,9 @@ final class BrokerClassLoader extends URLClassLoader {
         Path directory = Files.createTempDirectory("millrace-embedded-lib-");
         directory.toFile().deleteOnExit();
         List<URL> jars = new ArrayList<>();
-        for (String name : Files.readAllLines(unpack("index.txt", directory))) {
+        List<String> names = new ArrayList<>(Files.readAllLines(unpack("index.txt", directory)));
+        names.sort(Comparator.comparing(name -> !BUSIEST_JARS.matcher(name).lookingAt()));
+        for (String name : names) {
             jars.add(unpack(name, directory).toUri().toURL());
         }
         return jars;

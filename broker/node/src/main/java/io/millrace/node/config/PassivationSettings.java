@@ -6,7 +6,8 @@ import java.time.Duration;
  * The settings under {@code millrace.passivation}.
  *
  * @param idleTime how long a partition must be unused before its replicas stop
- * @param activeReplicas the number of running replicas at which no more are woken for clients; 0 derives it from the heap
+ * @param activeReplicas the number of running replicas at which no more are woken for clients; 0 derives it from the
+ *     heap
  * @param eagerPartitions the number of partitions in the cluster up to which new ones start before their first write
  */
 public record PassivationSettings(Duration idleTime, int activeReplicas, int eagerPartitions) {

@@ -37,9 +37,9 @@ final class Passivator extends AbstractBehavior<Passivator.Command> {
     /** Each passivation costs an fsync, so thousands at once would delay the busy partitions. */
     private static final int CHECKS_PER_TICK = 128;
 
-    /** The wake-ups in progress at which one for a client waits. Each takes an election. */
+    /** The maximum number of concurrent wake-ups for clients. Each takes an election. */
     private static final int WAKING_MAX = 128;
-    /** The same for a wake-up that no client waits for. */
+    /** The same for retention, compaction and repairs. */
     private static final int MAINTENANCE_WAKING_MAX = 16;
 
     sealed interface Command {}
@@ -65,6 +65,7 @@ final class Passivator extends AbstractBehavior<Passivator.Command> {
     private final Deque<WakeRequested> postponed = new ArrayDeque<>();
 
     private final Set<ReplicaProxy> waking = new HashSet<>();
+    private final Set<ReplicaProxy> wakingForMaintenance = new HashSet<>();
     /** See {@link ReplicaProxy#wakeIfCleanupIsDue}. By topic id, for the current metadata. */
     private final Map<Long, OptionalLong> cleanupSettings = new HashMap<>();
 
@@ -103,7 +104,11 @@ final class Passivator extends AbstractBehavior<Passivator.Command> {
                     queueOf(request).addLast(request);
                     return wakeNext();
                 })
-                .onMessage(Woken.class, woken -> waking.remove(woken.proxy()) ? wakeNext() : this)
+                .onMessage(
+                        Woken.class,
+                        woken -> waking.remove(woken.proxy()) || wakingForMaintenance.remove(woken.proxy())
+                                ? wakeNext()
+                                : this)
                 .onMessage(TimerExpired.class, timer -> {
                     timer.task().run();
                     return this;
@@ -132,7 +137,8 @@ final class Passivator extends AbstractBehavior<Passivator.Command> {
         return switch (reason) {
             case PEER -> occupancy.isBelow(Occupancy.OVERFULL); // The peer's broker has paced this wake-up.
             case CLIENT -> occupancy.isBelow(Occupancy.FULL) && waking.size() < WAKING_MAX;
-            case MAINTENANCE -> occupancy.isBelow(Occupancy.FULL) && waking.size() < MAINTENANCE_WAKING_MAX;
+            case MAINTENANCE ->
+                occupancy.isBelow(Occupancy.FULL) && wakingForMaintenance.size() < MAINTENANCE_WAKING_MAX;
         };
     }
 
@@ -144,7 +150,7 @@ final class Passivator extends AbstractBehavior<Passivator.Command> {
         } else if (proxy.wake()) {
             proxies.wakeUps.increment();
             if (!forPeer) {
-                waking.add(proxy);
+                (request.reason() == WakeReason.CLIENT ? waking : wakingForMaintenance).add(proxy);
             }
         }
     }
@@ -160,6 +166,11 @@ final class Passivator extends AbstractBehavior<Passivator.Command> {
         }
         while (!postponed.isEmpty()) {
             queueOf(postponed.getLast()).addFirst(postponed.removeLast());
+        }
+        // On a full broker, clients would otherwise take every free place, and no record would expire.
+        Deque<WakeRequested> maintenance = queues.get(WakeReason.MAINTENANCE);
+        if (maintenance != null && !maintenance.isEmpty() && admits(WakeReason.MAINTENANCE)) {
+            wake(maintenance.removeFirst());
         }
         return wakeNext();
     }

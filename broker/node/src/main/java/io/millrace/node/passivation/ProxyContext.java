@@ -18,6 +18,8 @@ interface ProxyContext {
     /** Returns the time on a monotonic clock. */
     long nowMillis();
 
+    boolean isBrokerStopping();
+
     Cancellable schedule(long delayMillis, Runnable task);
 
     /** Returns the size of the messages that wait at all proxies. */

@@ -1,6 +1,7 @@
 package io.millrace.node.passivation;
 
 import akka.actor.Cancellable;
+import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.ActorContext;
@@ -135,7 +136,7 @@ public final class ReplicaProxies {
         }
         ReplicaProxy proxy = find(to.groupKey());
         if (proxy == null && !services.metadata().caughtUp() && message instanceof PartitionCommand.GetStatus request) {
-            // A proxy that is created from old metadata could not begin without files.
+            // Old metadata cannot show that a replica is new, so a proxy that is created now would open its log.
             PendingStatusRequests.respond(request, PartitionStatus.notRunning(to, "RECOVERING", null, 0));
             return true;
         }
@@ -251,7 +252,9 @@ public final class ReplicaProxies {
         return proxy;
     }
 
-    /** Having no files means "never written" only for a first member whose data directory is older than the partition. */
+    /**
+     * Having no files means "never written" only for a first member whose data directory is older than the partition.
+     */
     private Optional<ReplicaSummary> summaryWithoutFiles(ReplicaId id, TopicMetadata topic) {
         boolean isNew = host.isBootstrapMember(id, topic)
                 && topic.reassignment(id.partition()).isEmpty();
@@ -332,6 +335,11 @@ public final class ReplicaProxies {
         }
 
         @Override
+        public boolean isBrokerStopping() {
+            return CoordinatedShutdown.get(system).getShutdownReason().isPresent();
+        }
+
+        @Override
         public AtomicLong heldBytes() {
             return heldBytes;
         }
@@ -370,10 +378,16 @@ public final class ReplicaProxies {
 
         @Override
         public boolean mayOpen(ReplicaId replica, boolean forPeer) {
-            return !isEnabled()
-                    || (forPeer || !isEligible(replica)
-                            ? occupancy().isBelow(Occupancy.OVERFULL)
-                            : occupancy().isBelow(Occupancy.FULL) && peersHaveCapacity(replica));
+            if (!isEnabled()) {
+                return true;
+            } else if (host.topicIfHosted(replica)
+                    .filter(TieringRules::isTiered)
+                    .isPresent()) {
+                return occupancy() == Occupancy.NORMAL; // It never passivates, so it must leave places for the others.
+            }
+            return forPeer
+                    ? occupancy().isBelow(Occupancy.OVERFULL)
+                    : occupancy().isBelow(Occupancy.FULL) && peersHaveCapacity(replica);
         }
 
         @Override

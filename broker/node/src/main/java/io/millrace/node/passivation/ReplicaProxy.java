@@ -116,6 +116,10 @@ final class ReplicaProxy extends NamedRef<PartitionCommand> implements ReplicaOw
         }
         if (rules.phase() == Phase.CLOSED) {
             return open(message);
+        } else if (rules.phase() == Phase.PASSIVE
+                && message instanceof PartitionCommand.TransferLeadership transfer
+                && transfer.target().isEmpty()) {
+            evacuate(transfer);
         } else if (isForwarding(message)) {
             forward(message);
         } else {
@@ -131,6 +135,19 @@ final class ReplicaProxy extends NamedRef<PartitionCommand> implements ReplicaOw
             return true;
         }
         return context.mayOpen(id, message instanceof ReplicaMessage.PeerMessage) && context.start(id, message);
+    }
+
+    /**
+     * A passive replica need not wake to give up its leadership. A drain reassigns it later, which wakes it in its
+     * turn.
+     */
+    private void evacuate(PartitionCommand.TransferLeadership request) {
+        if (context.isBrokerStopping()) {
+            rules.resign();
+            context.report(this);
+            update();
+        }
+        rejectAsFollower(request);
     }
 
     private boolean isForwarding(ReplicaMessage message) {
@@ -188,10 +205,7 @@ final class ReplicaProxy extends NamedRef<PartitionCommand> implements ReplicaOw
     private boolean tryServeFrom(ReplicaSummary log, PartitionCommand.Request request, Held waiting) {
         long start = log.startOffset();
         long end = log.endOffset();
-        // When a broker stops, another replica is advertised without a transfer.
-        if (advertisement == null
-                || (request instanceof PartitionCommand.TransferLeadership transfer
-                        && transfer.target().isEmpty())) {
+        if (advertisement == null) {
             rejectAsFollower(request);
             return true;
         } else if (request instanceof PartitionCommand.Fetch fetch && waitsAtEnd(fetch)) {
@@ -244,8 +258,17 @@ final class ReplicaProxy extends NamedRef<PartitionCommand> implements ReplicaOw
         } else if (waitsAtEnd(waiting.message) || waitedMillis(waiting) < HOLD_MILLIS) {
             startTimer(waiting);
         } else {
-            // All are rejected, because a later write must not overtake an earlier one.
-            releaseHeld(other -> !waitsAtEnd(other.message) && rejectAsFollower(other.message));
+            held.remove(waiting);
+            rejectAfterTimeout(waiting.message);
+        }
+    }
+
+    /** After NotLeader, the router would send a write here again, behind the later writes that are already waiting. */
+    private static void rejectAfterTimeout(ReplicaMessage message) {
+        if (message instanceof PartitionCommand.Produce) {
+            HeldMessages.reject(message, requestId -> new PartitionReply.Overloaded(requestId, 0));
+        } else {
+            rejectAsFollower(message);
         }
     }
 
@@ -283,10 +306,12 @@ final class ReplicaProxy extends NamedRef<PartitionCommand> implements ReplicaOw
             return;
         } else if (rules.phase() == Phase.PASSIVE) {
             rules.wakeReason().ifPresent(this::requestWake);
+            // A replica that is about to start keeps its advertisement, because it will probably be elected.
+            boolean startsSoon = wakeReason == WakeReason.PEER && context.mayOpen(id, true);
             if (rules.isAdvertised()) {
                 advertise(Objects.requireNonNull(summary));
-            } else if (wakeReason != WakeReason.PEER || !context.mayOpen(id, true)) {
-                withdraw(); // Otherwise the replica is about to start, and will probably be elected.
+            } else if (!startsSoon) {
+                withdraw();
             }
         }
         releaseHeld(this::tryServe);
@@ -341,7 +366,9 @@ final class ReplicaProxy extends NamedRef<PartitionCommand> implements ReplicaOw
 
     /** @param settings the fingerprint of the topic's current settings, or empty if its replicas must run */
     synchronized void wakeIfCleanupIsDue(long nowMillis, DiskSpace space, OptionalLong settings) {
+        // Without a leader, the replica could clean nothing and would never passivate again.
         if (summary != null
+                && rules.reachesMajority()
                 && (settings.isEmpty()
                         || summary.isCleanupDue(nowMillis, advertisement != null, space)
                         || (summary.endOffset() > summary.startOffset()
@@ -437,6 +464,13 @@ final class ReplicaProxy extends NamedRef<PartitionCommand> implements ReplicaOw
 
     private synchronized void onWakeTimeout(ReplicaSummary woken) {
         if (rules.phase() == Phase.RUNNING && woken.equals(summary)) {
+            onFailed();
+        }
+    }
+
+    @Override
+    public synchronized void onFailed() {
+        if (summary != null) {
             withdraw();
             finishWaking();
         }
@@ -522,14 +556,13 @@ final class ReplicaProxy extends NamedRef<PartitionCommand> implements ReplicaOw
         update();
     }
 
-    /** Forgets a replica that no longer belongs on this broker. Returns whether its actors would get a message. */
+    /** Forgets a replica that no longer belongs on this broker. Returns whether it runs and is not stopping. */
     synchronized boolean remove() {
         removed = true;
         if (context.brokersOf(id).isEmpty()) {
-            removeAdvertisement(); // The leader directory has forgotten the deleted topic.
-        } else {
-            withdraw();
+            claimedTerm = -1; // The leader directory has forgotten the deleted topic.
         }
+        withdraw();
         releaseHeld(waiting -> rejectAsFollower(waiting.message));
         context.onWoken(this);
         context.onRunning(this, false);

@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A request has the states of some local members, and its response has the states of the same groups' members on the
  * other broker. One request to each broker is in flight, and it is repeated until it has a response. A broker that
- * becomes reachable gets the states of all members. Each state is read when it is sent, and messages between two brokers
- * stay in order, so the last report that arrives is the newest.
+ * becomes reachable gets the states of all members. Each state is read when it is sent, and messages between two
+ * brokers stay in order, so the last report that arrives is the newest.
  */
 final class ReportExchange extends AbstractBehavior<ReportExchange.Command> {
     private static final String SERVICE = "report-exchange";
@@ -46,7 +46,7 @@ final class ReportExchange extends AbstractBehavior<ReportExchange.Command> {
     /**
      * A request or a response.
      *
-     * @param sender differs between the runs of a broker
+     * @param sender the address of the sending actor, which changes when its broker restarts
      * @param reports for each group: int64 topic id, int32 partition, int8 kind, int64 index, int64 term
      */
     @SerialName("passivation.reports")
@@ -155,7 +155,8 @@ final class ReportExchange extends AbstractBehavior<ReportExchange.Command> {
         if (peer.round != 0 || (peer.unsent.isEmpty() && peer.announced == proxies.occupancy())) {
             return;
         } else if (!proxies.isEnabled()) {
-            // An older release cannot read reports. They wait, because this broker's metadata may only be behind.
+            // An older release cannot read reports. They are dropped only if the low feature level is current,
+            // and not just that of metadata which is still being replayed.
             if (proxies.services.metadata().caughtUp()) {
                 peer.unsent.clear();
             }

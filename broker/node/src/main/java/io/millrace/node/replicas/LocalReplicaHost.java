@@ -133,7 +133,9 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
         return proxies;
     }
 
-    /** Makes the running replicas save their producer state, so that they need not replay their logs after a restart. */
+    /**
+     * Makes the running replicas save their producer state, so that they need not replay their logs after a restart.
+     */
     public void saveState() {
         sharding.broadcast(PartitionControl.SaveState.INSTANCE);
     }

@@ -30,6 +30,9 @@ public interface ReplicaOwner {
     /** Returns a request that a stopping replica has not served. */
     default void onReturned(PartitionCommand request) {}
 
+    /** Reports that the replica has stopped serving, and responds to all requests with its problem. */
+    default void onFailed() {}
+
     /** Reports that all actors have stopped. The summary is present if the replica has passivated. */
     default void onStopped(Optional<ReplicaSummary> summary) {}
 }

@@ -73,7 +73,8 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
     /**
      * Sent by a replica that has closed its log in order to passivate.
      *
-     * @param store writes the summary to the replica table and returns it, unless the log was not closed cleanly. Blocks.
+     * @param store writes the summary to the replica table and returns it, unless the log was not closed cleanly.
+     *     Blocks.
      */
     public record Passivated(Supplier<Optional<ReplicaSummary>> store) implements ReplicaMessage {}
 

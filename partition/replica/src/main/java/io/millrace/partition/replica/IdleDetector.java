@@ -10,7 +10,7 @@ import java.util.function.LongSupplier;
 
 /** The part of a replica that decides whether it has been idle for long enough to passivate, and until when. */
 final class IdleDetector {
-    /** Work that is further away than these 35 years is never due. */
+    /** About 35 years. Later deadlines count as never. */
     private static final long HORIZON_MILLIS = 1L << 40;
 
     private final ReplicaState state;
@@ -34,7 +34,10 @@ final class IdleDetector {
         this.monotonicMillis = monotonicMillis;
     }
 
-    /** Returns whether no client has used the replica for this long. A follower leaves writes to its leader's judgement. */
+    /**
+     * Returns whether no client has used the replica for this long. A follower counts only reads, because it stops only
+     * after its leader has reported that there are no writes.
+     */
     boolean isUnusedFor(long millis) {
         long ledIndex = state.isLeader() ? state.commitIndex() : seenLedIndex;
         long bytesOut = state.load().bytesOut();
@@ -59,7 +62,10 @@ final class IdleDetector {
                 && !cleansAt(space).test(nowMillis);
     }
 
-    /** Reads the log's state now, while it is open. The result adds the Raft member's part of the summary. */
+    /**
+     * Reads the log's state while it is open. Returns a function that completes the summary with the Raft member's
+     * state.
+     */
     Function<IdleState, ReplicaSummary> summarize(long nowMillis) {
         long startOffset = state.logStartOffset();
         long endOffset = state.offsets().highWatermark();

@@ -123,7 +123,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
     /** The check for which the Raft member has been asked to stop, unless it has refused. */
     private @Nullable PassivationCheck passivating;
-    /** Present once the Raft member has agreed. */
+    /** Present once the Raft member has agreed to passivate. */
     private @Nullable ReplicaSummary summary;
 
     /**
@@ -646,6 +646,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         retention.abandonProposed();
         tiering.abandon();
         status.onStopped();
+        owner.onFailed();
         refusePassivation();
         if (!deleting) { // The broker no longer tracks the leaders of a deleted topic.
             leadership.reportLeader();

@@ -6,11 +6,15 @@ import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.format.StoredShareMessages;
 import java.util.function.Consumer;
 
-/** The compact form of a {@link MessageRange} in the coordinator's log. A message takes about 5 bytes, or 13 with a key. */
+/**
+ * The compact form of a {@link MessageRange} in the coordinator's log. A message takes about 5 bytes, or 13 with a key.
+ */
 final class RangeEncoding {
     private RangeEncoding() {}
 
-    /** Adds the messages of a range, with their current delivery state, in the format of the cluster's feature level. */
+    /**
+     * Adds the messages of a range, with their current delivery state, in the format of the cluster's feature level.
+     */
     static void add(MessageRange range, boolean rangesEnabled, StoredShareMessages.Builder record) {
         if (!rangesEnabled) {
             range.messages.forEach(message -> record.addMessages(withDelivery(message, range.delivery)));
@@ -38,7 +42,10 @@ final class RangeEncoding {
                 : message.toBuilder().setDelivery(delivery).build();
     }
 
-    /** Visits the messages of a record in either format. Throws {@link IndexOutOfBoundsException} if a list is too short. */
+    /**
+     * Visits the messages of a record in either format. Throws {@link IndexOutOfBoundsException} if a list is too
+     * short.
+     */
     static void forEach(StoredShareMessages record, Consumer<StoredShareMessage> visitor) {
         record.getMessagesList().forEach(visitor);
         for (StoredMessageRange range : record.getRangesList()) {

@@ -50,8 +50,8 @@ final class AliasingSerializer<T extends Message> implements ProtobufSerializer<
     }
 
     /**
-     * Installs this serializer for a service's requests, and for the responses that carry records. This affects all servers in
-     * the process, because the generated handlers use static serializers.
+     * Installs this serializer for a service's requests, and for the responses that carry records. This affects all
+     * servers in the process, because the generated handlers use static serializers.
      */
     static void installFor(String service) {
         Stream.ofNullable(SERIALIZERS.get(service))

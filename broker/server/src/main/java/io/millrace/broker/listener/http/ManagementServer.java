@@ -19,6 +19,7 @@ import akka.stream.KillSwitches;
 import akka.stream.SharedKillSwitch;
 import akka.stream.javadsl.Flow;
 import akka.util.ByteString;
+import com.google.common.base.Suppliers;
 import com.typesafe.config.Config;
 import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.common.net.ClientText;
@@ -135,14 +136,18 @@ public final class ManagementServer {
         this.queued = new WorkBacklog("queued_http_bytes", 2 * limits.bodiesBytesMax());
     }
 
-    /** Builds the routes, which is slow in a new JVM. The port stays closed until {@link #bind}. */
+    /**
+     * Creates a server that builds its routes for the first request, because that is slow in a new JVM. The port stays
+     * closed until {@link #bind}.
+     */
     public static ManagementServer create(
             ActorSystem<?> system,
             BrokerSettings settings,
             Authenticator authenticator,
             AccessControl access,
             CapacityRegistry capacities) {
-        var routes = AkkaManagement.get(system).getRoutes().handler(system);
+        var routes =
+                Suppliers.memoize(() -> AkkaManagement.get(system).getRoutes().handler(system));
         BrowserSessions sessions = system.settings()
                 .setup()
                 .get(ManagementBackend.class)
@@ -150,7 +155,13 @@ public final class ManagementServer {
                 .components()
                 .sessions();
         var server = new ManagementServer(
-                system, routes, new HostFilter(settings), authenticator, sessions, access, Limits.of(settings.akka()));
+                system,
+                request -> routes.get().apply(request),
+                new HostFilter(settings),
+                authenticator,
+                sessions,
+                access,
+                Limits.of(settings.akka()));
         capacities.register(server.queued::usage);
         return server;
     }

@@ -9,14 +9,14 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * All that a broker keeps of a passive replica. It is stored in the log's row of the replica table. The times are in the
- * cluster's epoch milliseconds, and are {@link #NEVER} if nothing will become due.
+ * All that a broker keeps of a passive replica. It is stored in the log's row of the replica table. The times are in
+ * the cluster's epoch milliseconds, and are {@link #NEVER} if nothing will become due.
  *
  * @param endOffset the high watermark, which is also the last stable offset and the end of the log
  * @param cleanupSettings a fingerprint of the settings from which the times were computed
  * @param retentionMillis when retention deletes records, which only a leader decides
  * @param cleanupMillis when this replica must roll, delete or compact segments
- * @param lowDiskMillis when either is due while the disk is nearly full
+ * @param lowDiskMillis the earlier of those two times under the rules for a nearly full disk
  */
 public record ReplicaSummary(
         IdleState raft,
