@@ -90,6 +90,12 @@ public sealed interface RaftCommand {
         INSTANCE
     }
 
+    /**
+     * Keeps the member from campaigning for this long, because another one is about to. The wait ends early when a leader
+     * is known, or a broker becomes unreachable.
+     */
+    record PostponeCampaign(long millis) implements RaftCommand {}
+
     /** Starts an election immediately. */
     enum Campaign implements RaftCommand {
         INSTANCE

@@ -127,6 +127,8 @@ final class RaftMember {
     private boolean isLeaving;
 
     private long scheduledMillis = Long.MAX_VALUE;
+    /** See {@link RaftCommand.PostponeCampaign}. */
+    private long firstCampaignMillis = Long.MIN_VALUE;
 
     /** @param state the state recovered from the journal */
     RaftMember(
@@ -266,7 +268,10 @@ final class RaftMember {
             return step(new Input.LogCorrupted());
         } else if (command instanceof Deadline) {
             scheduledMillis = Long.MAX_VALUE;
-            if (core.isCampaignDue(nowMillis())) {
+            if (core.isCampaignDue(nowMillis()) && nowMillis() < firstCampaignMillis) {
+                schedule(firstCampaignMillis);
+                return none();
+            } else if (core.isCampaignDue(nowMillis())) {
                 return campaign(new Input.TimePassed());
             }
             refreshReachability();
@@ -290,6 +295,9 @@ final class RaftMember {
             return step(new Input.YieldLeadership());
         } else if (command instanceof RaftCommand.Campaign) {
             return campaign(new Input.Campaign());
+        } else if (command instanceof RaftCommand.PostponeCampaign wait) {
+            firstCampaignMillis = core.leader().isPresent() ? Long.MIN_VALUE : nowMillis() + wait.millis();
+            return none();
         } else if (command instanceof ElectionPermit.Granted) {
             return isBrokerStopping() ? none() : stepIf(electionPermit.onGranted(nowMillis()));
         } else if (command instanceof RaftCommand.ReadIndex read) {
@@ -335,6 +343,7 @@ final class RaftMember {
 
     /** Handles a notification from the failure detector. */
     private Result onReachabilityChanged(NodeId node, boolean reachable) {
+        firstCampaignMillis = reachable ? firstCampaignMillis : Long.MIN_VALUE;
         Result result = step(reachable ? new Input.PeerReachable(node) : new Input.PeerUnreachable(node));
         reportInSync();
         return result;
@@ -722,6 +731,7 @@ final class RaftMember {
             } else if (change.role() == Role.CANDIDATE) {
                 context.metrics().campaigned();
             }
+            firstCampaignMillis = leader.isPresent() ? Long.MIN_VALUE : firstCampaignMillis;
             owner.tell(new RaftEvent.RoleChanged(change.role(), change.term(), leader, change.lastIndex()));
             inSyncSet = change.role() == Role.LEADER ? new InSyncSet(core.self().value(), change.lastIndex()) : null;
             if (change.role() == Role.LEADER) {

@@ -25,7 +25,7 @@ class PassivationSimulationTest {
                     "speaksForEqualMembers() && isMajority(count(this::isEqual))",
                     "speaksForEqualMembers()"),
             Mutant.of("old reports confirm a read", RULES, "&& peer.round() > round", "")
-                    .lastFoundIn(165),
+                    .lastFoundIn(186),
             Mutant.of(
                     "different logs count as equal",
                     RULES,

@@ -107,8 +107,10 @@ final class SimulatedProxy {
                 wakeUps++;
                 member.open();
                 Optional.ofNullable(member.replica())
-                        .filter(any -> campaigns)
-                        .ifPresent(it -> it.tell(RaftCommand.Campaign.INSTANCE));
+                        .ifPresent(it -> it.tell(
+                                campaigns
+                                        ? RaftCommand.Campaign.INSTANCE
+                                        : new RaftCommand.PostponeCampaign(random.nextLong(1_500))));
             }
         });
     }

@@ -438,10 +438,15 @@ final class ReplicaProxy extends NamedRef<PartitionCommand> implements ReplicaOw
     }
 
     @Override
-    public synchronized boolean campaignsAtOnce(boolean isPreferredLeader) {
-        return summary == null
-                ? isPreferredLeader
-                : advertisement != null || summary.raft().leader() == id.brokerId();
+    public synchronized FirstCampaign firstCampaign(boolean isPreferredLeader) {
+        if (summary == null) {
+            return ReplicaOwner.super.firstCampaign(isPreferredLeader);
+        } else if (advertisement != null) {
+            return FirstCampaign.AT_ONCE;
+        }
+        return context.leaderOf(id) != null
+                ? FirstCampaign.POSTPONED
+                : ReplicaOwner.super.firstCampaign(summary.raft().leader() == id.brokerId());
     }
 
     @Override

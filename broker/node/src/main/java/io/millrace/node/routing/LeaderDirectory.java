@@ -164,7 +164,11 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         OptionalInt broker = ref == null ? observed.leader() : OptionalInt.of(brokerId);
         // A local follower learns the leader's id but not its actor, and may briefly lose track of the leader. Neither
         // must overwrite the leader's own claim. If that claim was from the local replica, withdraw() handles it.
-        boolean isLessInformative = ref == null && isKnownToLeadIn(observed.term(), key);
+        // When a partition wakes, its advertised leader is elected in a new term, and still holds the same requests.
+        boolean isReelected = view.readyLeaderOf(key)
+                .filter(known -> known.broker().equals(broker))
+                .isPresent();
+        boolean isLessInformative = ref == null && (isReelected || isKnownToLeadIn(observed.term(), key));
         boolean changed = !isLessInformative && merge(key, new Leader(observed.term(), broker, ref, observed.inSync()));
         if (ref != null) {
             Claim claim = new Claim(key.topicId(), key.partition(), observed.term(), brokerId, ref, observed.inSync());

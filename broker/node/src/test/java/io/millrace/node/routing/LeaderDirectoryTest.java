@@ -206,6 +206,14 @@ class LeaderDirectoryTest {
     }
 
     @Test
+    void wakingLeaderStaysKnownIfALocalFollowerLearnsOfItsNewTermFirst() {
+        claim(3, remoteRef);
+        observe(4, OptionalInt.of(OTHER), null);
+        sync();
+        assertThat(view.leaderOf(PARTITION).orElseThrow().readyRef()).isEqualTo(remoteRef);
+    }
+
+    @Test
     void deletedTopicIsRemoved() {
         claim(3, remoteRef);
 

@@ -19,9 +19,16 @@ public interface ReplicaOwner {
     /** Reports a new instance of the replica. Requests may go to it directly, and all else goes to its supervisor. */
     default void onStarted(ActorRef<ReplicaMessage> supervisor, ActorRef<ReplicaMessage> replica) {}
 
-    /** Returns whether the starting replica should campaign without waiting for an election timeout. */
-    default boolean campaignsAtOnce(boolean isPreferredLeader) {
-        return isPreferredLeader;
+    /** When a starting replica first campaigns. */
+    enum FirstCampaign {
+        AT_ONCE,
+        AFTER_ELECTION_TIMEOUT,
+        /** Clients have sent their requests to another replica, which should win even if its broker is slow. */
+        POSTPONED
+    }
+
+    default FirstCampaign firstCampaign(boolean isPreferredLeader) {
+        return isPreferredLeader ? FirstCampaign.AT_ONCE : FirstCampaign.AFTER_ELECTION_TIMEOUT;
     }
 
     /** Responds to a check, unless the replica stops for it. The state is present if the replica is idle. */

@@ -19,7 +19,7 @@ final class IdleDetector {
     private final LongSupplier monotonicMillis;
 
     // Cached reads bypass the replica, so use is detected by comparing counters between checks.
-    private long seenBytesOut;
+    private long seenBytes;
     private long seenLedIndex;
     private long lastUseMillis = Long.MIN_VALUE / 2;
 
@@ -40,10 +40,11 @@ final class IdleDetector {
      */
     boolean isUnusedFor(long millis) {
         long ledIndex = state.isLeader() ? state.commitIndex() : seenLedIndex;
-        long bytesOut = state.load().bytesOut();
-        if (ledIndex != seenLedIndex || bytesOut != seenBytesOut) {
+        // Rejected writes count too, because a new leader would forget that it has seen their first attempts.
+        long bytes = state.load().bytesIn() + state.load().bytesOut();
+        if (ledIndex != seenLedIndex || bytes != seenBytes) {
             seenLedIndex = ledIndex;
-            seenBytesOut = bytesOut;
+            seenBytes = bytes;
             lastUseMillis = monotonicMillis.getAsLong();
         }
         return monotonicMillis.getAsLong() - lastUseMillis >= millis;

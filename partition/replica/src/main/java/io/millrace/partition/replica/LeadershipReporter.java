@@ -31,9 +31,9 @@ final class LeadershipReporter {
         return load;
     }
 
-    boolean campaignsAtOnce() {
+    ReplicaOwner.FirstCampaign firstCampaign() {
         ReplicaSpec spec = state.spec();
-        return owner.campaignsAtOnce(spec.isBootstrapMember()
+        return owner.firstCampaign(spec.isBootstrapMember()
                 && spec.bootstrapBrokers().get(0) == spec.id().brokerId());
     }
 

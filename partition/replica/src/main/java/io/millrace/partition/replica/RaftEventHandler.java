@@ -2,6 +2,7 @@ package io.millrace.partition.replica;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
+import io.millrace.partition.hosting.ReplicaOwner;
 import io.millrace.partition.replica.fetch.ReadHandler;
 import io.millrace.partition.replica.produce.WriteHandler;
 import io.millrace.partition.replica.recovery.ProducerStateManager;
@@ -25,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  * predecessor's records are committed (§6.4 of the Raft dissertation).
  */
 final class RaftEventHandler {
+    private static final long POSTPONEMENT_MILLIS = 3_000;
 
     /** The result of reading from the log which offset follows the entry at {@code index}. */
     record OffsetLookedUp(int logGeneration, long index, long nextOffset, @Nullable Throwable failure)
@@ -131,7 +133,10 @@ final class RaftEventHandler {
         started.start().ifPresent(state::startFrom);
         state.skipRecordsThatAreNotStored();
         producerState.onStarted(started);
-        if (leadership.campaignsAtOnce()) {
+        ReplicaOwner.FirstCampaign campaign = leadership.firstCampaign();
+        if (campaign == ReplicaOwner.FirstCampaign.POSTPONED) {
+            raft.tell(new RaftCommand.PostponeCampaign(POSTPONEMENT_MILLIS));
+        } else if (campaign == ReplicaOwner.FirstCampaign.AT_ONCE) {
             // The preferred leader does not wait for an election timeout. If there is a leader, it loses the pre-vote.
             raft.tell(RaftCommand.Campaign.INSTANCE);
         }

@@ -59,7 +59,8 @@ import picocli.CommandLine.Parameters;
                     + " keyed-1000p, keyed-100B (throughput),"
                     + " keyed-delivery (end-to-end latency at 2,000 records/s over 100 partitions), mostly-idle"
                     + " (a consumer of 1,000 partitions, one of which gets 100 records/s).",
-            "Scenarios of 'queues': queues, queues-lz4 and queues-unbatched. 16 consumers share a backlog in 8 partitions, and acknowledge each message."
+            "Scenarios of 'queues': queues, queues-lz4 and queues-unbatched."
+                    + " 16 consumers share a backlog in 8 partitions, and acknowledge each message."
                     + " Without options, 'bin/bench fairness' runs first.",
             "Scenario of 'transactions': 8 producers commit 10 records over 3 partitions at a time, with Kafka's"
                     + " client (millrace-kafka, kafka and kafka-flushed).",

@@ -36,8 +36,8 @@ import picocli.CommandLine.Option;
         name = "bin/bench idle",
         mixinStandardHelpOptions = true,
         sortOptions = false,
-        description =
-                "Measures three brokers with 100 active partitions and many idle ones, on all of which a consumer waits.")
+        description = "Measures three brokers with 100 active partitions and many idle ones,"
+                + " on all of which a consumer waits.")
 public final class IdleMain implements Callable<Integer> {
     private static final String ACTIVE = "active";
     private static final int ACTIVE_PARTITIONS = 100;
