@@ -203,7 +203,7 @@ public final class ShareBackupApi {
                 state.addLanes(chunk.toBuilder()
                         .setTopicId(idOf(saved.getTopic(), saved.getPartition()))
                         .setPartition(saved.getPartition())
-                        .setDistinctKeys(hasRetryLanes && chunk.getDistinctKeys())
+                        .setOrderedMessages(hasRetryLanes ? chunk.getOrderedMessages() : 0)
                         .setOffsets(offsets.encode()));
             }
         }

@@ -61,15 +61,19 @@ public final class Lane {
         int[] fingerprints = new int[0];
         int fingerprintCount;
         boolean trimmed;
-        boolean distinctKeys;
+        /** Whether the fingerprints are ordered by the last message of each key. */
+        boolean isOrdered;
 
         Chunk(Lane lane, StoredLaneChunk stored) {
             this.lane = lane;
-            this.header =
-                    stored.toBuilder().clearOffsets().clearKeyFingerprints().build();
+            this.header = stored.toBuilder()
+                    .clearOffsets()
+                    .clearKeyFingerprints()
+                    .clearOrderedMessages()
+                    .build();
             this.offsets = OffsetRuns.decode(stored.getOffsets());
             this.timestampMillis = stored.getTimestampMillis();
-            this.distinctKeys = stored.getDistinctKeys() && stored.getKeyFingerprintsCount() == offsets.count();
+            this.isOrdered = offsets.count() > 0 && stored.getOrderedMessages() == offsets.count();
         }
 
         public long id() {
@@ -92,8 +96,16 @@ public final class Lane {
             fingerprints[fingerprintCount++] = fingerprint;
         }
 
-        boolean hasDistinctKeys() {
-            return distinctKeys && fingerprintCount == offsets.count();
+        /** Moves a fingerprint that the chunk has to the end. Returns false if it was there already. */
+        boolean moveToEnd(int fingerprint) {
+            int last = fingerprintCount - 1;
+            int at = last;
+            while (fingerprints[at] != fingerprint) {
+                at--;
+            }
+            System.arraycopy(fingerprints, at + 1, fingerprints, at, last - at);
+            fingerprints[last] = fingerprint;
+            return at < last;
         }
 
         int sizeBytes() {
@@ -104,7 +116,7 @@ public final class Lane {
             var stored = header.toBuilder()
                     .setOffsets(offsets.encode())
                     .setTimestampMillis(timestampMillis)
-                    .setDistinctKeys(hasDistinctKeys());
+                    .setOrderedMessages(isOrdered ? offsets.count() : 0);
             Arrays.stream(fingerprints, 0, fingerprintCount).forEach(stored::addKeyFingerprints);
             return stored.build();
         }

@@ -86,10 +86,10 @@ public final class LaneTable {
                         .setFairnessKey(isKey ? message.getFairnessKey() : id.fairnessKey())
                         .setKeyHash(id.keyHash())
                         .setTimestampMillis(message.getTimestampMillis())
-                        .setDistinctKeys(hasRetryLanes)
                         .setRetryAtMillis(id.retryAtMillis())
                         .setDelayMillis(Math.max(0, id.retryAtMillis() - nowMillis));
                 tail = put((message.hasDelivery() ? header.setDelivery(message.getDelivery()) : header).build());
+                tail.isOrdered = hasRetryLanes;
                 created.add(tail);
             }
             var append = appends.computeIfAbsent(
@@ -133,9 +133,9 @@ public final class LaneTable {
                 remove(chunk);
             } else if (chunk != null) {
                 sizeBytes -= chunk.sizeBytes();
-                chunk.distinctKeys = chunk.hasDistinctKeys();
+
                 chunk.offsets = chunk.offsets.between(trim.getFirstOffset(), Long.MAX_VALUE);
-                if (chunk.distinctKeys) {
+                if (chunk.isOrdered && chunk.fingerprintCount > chunk.offsets.count()) {
                     removeFingerprints(chunk, chunk.fingerprintCount - (int) chunk.offsets.count());
                 }
                 chunk.timestampMillis = trim.getTimestampMillis();
@@ -175,12 +175,12 @@ public final class LaneTable {
         }
     }
 
-    /** Returns false if the chunk has the fingerprint already. */
+    /** Returns false if the chunk is unchanged. */
     private boolean addFingerprint(Chunk chunk, int fingerprint) {
         Int2ObjectHashMap<Chunk> holders = lanesOf(chunk.lane.partition).holders(chunk.lane.id.kind());
         Chunk holder = holders.get(salt * fingerprint);
         if (chunk.equals(holder)) {
-            return false;
+            return chunk.isOrdered && chunk.moveToEnd(fingerprint);
         } else if (holder == null || holder.id() < chunk.id()) { // a checkpoint repeats older chunks
             holders.put(salt * fingerprint, chunk);
         }

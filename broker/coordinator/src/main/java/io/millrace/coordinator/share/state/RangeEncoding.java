@@ -37,9 +37,7 @@ final class RangeEncoding {
     }
 
     private static StoredShareMessage withDelivery(StoredShareMessage message, StoredDelivery delivery) {
-        return message.getDelivery().equals(delivery)
-                ? message
-                : message.toBuilder().setDelivery(delivery).build();
+        return message.toBuilder().setDelivery(delivery).build();
     }
 
     /**

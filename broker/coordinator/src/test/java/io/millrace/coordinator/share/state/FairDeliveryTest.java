@@ -479,12 +479,26 @@ class FairDeliveryTest {
         collect(machine.metadataChanged(metadata, now));
     }
 
+    /** Lists the messages one by one, because a replay does not restore the borders of ranges. */
+    private static List<Object> contentsOf(List<KeyedRecord<StoredShareRecord>> snapshot) {
+        List<Object> contents = new ArrayList<>();
+        for (KeyedRecord<StoredShareRecord> record : snapshot) {
+            if (record.value().hasMessages()) {
+                RangeEncoding.forEach(record.value().getMessages(), contents::add);
+            } else {
+                contents.add(record);
+            }
+        }
+        return contents;
+    }
+
     /** Checks that the log leads to the same state, also with a checkpoint at its end. */
     private void failOver() {
         var before = machine.snapshot("g");
         for (int i = 0; i < 2; i++) {
             load();
-            assertThat(machine.snapshot("g").equals(before)).isTrue();
+            assertThat(contentsOf(machine.snapshot("g")).equals(contentsOf(before)))
+                    .isTrue();
             log.addAll(before);
         }
         heartbeat();
