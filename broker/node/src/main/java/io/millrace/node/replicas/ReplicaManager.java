@@ -247,6 +247,7 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
     private void applyTopic(TopicMetadata topic, Optional<TopicMetadata> before) {
         // The manifests of a tiered topic contain its partition count.
         boolean isAltered = before.filter(known -> !known.effectiveSettings().equals(topic.effectiveSettings())
+                        || !known.gaps().equals(topic.gaps())
                         || (known.partitionCount() != topic.partitionCount() && TieringRules.isTiered(topic)))
                 .isPresent();
         for (int partition = 0; partition < topic.partitionCount(); partition++) {

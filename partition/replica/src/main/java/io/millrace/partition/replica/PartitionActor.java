@@ -274,7 +274,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(PartitionCommand.SealPartition.class, handle(writes::seal))
                 .onMessage(PartitionCommand.Coordinate.class, handle(this::onCoordinate))
                 .onMessage(PartitionCommand.DeleteRecordsBefore.class, handle(retention::truncateBefore))
-                .onMessage(PartitionCommand.DeleteRecords.class, handle(retention::deleteRecords))
+                .onMessage(PartitionCommand.DeleteRecords.class, withLatestSpec(retention::deleteRecords))
                 .onMessage(Fetch.class, handle(this::onFetch))
                 .onMessage(CancelFetch.class, handle(reads::cancel))
                 .onMessage(GetOffsets.class, handle(reads::read))
