@@ -106,7 +106,7 @@ class LiveSettingsTest {
         assertThat(ConfiguredValue.allOf(startupSettings.akka()).stream()
                         .filter(ConfiguredValue::isLive)
                         .map(ConfiguredValue::key))
-                .hasSize(27)
+                .hasSize(29)
                 .contains("millrace.follower-read")
                 .doesNotContain("millrace.broker-id");
     }

@@ -37,7 +37,10 @@ final class RangeEncoding {
     }
 
     private static StoredShareMessage withDelivery(StoredShareMessage message, StoredDelivery delivery) {
-        return message.toBuilder().setDelivery(delivery).build();
+        if (!delivery.equals(StoredDelivery.getDefaultInstance())) {
+            return message.toBuilder().setDelivery(delivery).build();
+        }
+        return message.hasDelivery() ? message.toBuilder().clearDelivery().build() : message;
     }
 
     /**

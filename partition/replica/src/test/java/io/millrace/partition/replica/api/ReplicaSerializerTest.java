@@ -167,7 +167,8 @@ class ReplicaSerializerTest {
         Set<Class<?>> all = new HashSet<>();
         all.addAll(Arrays.asList(PartitionCommand.class.getPermittedSubclasses()));
         all.addAll(Arrays.asList(PartitionReply.class.getPermittedSubclasses()));
-        all.remove(PartitionCommand.Local.class);
+        all.addAll(Arrays.asList(PartitionCommand.Request.class.getPermittedSubclasses()));
+        all.removeIf(Class::isInterface);
         assertThat(tested).containsAll(all);
     }
 

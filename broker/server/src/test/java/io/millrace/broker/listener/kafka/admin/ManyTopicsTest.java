@@ -26,7 +26,8 @@ class ManyTopicsTest {
     /** The deletion arrives while the restarted broker is still opening its replicas. */
     @Test
     void topicsOfOneRequestSurviveARestartAndAreDeletedWithTheirFiles(@TempDir Path directory) throws Exception {
-        try (TestBroker broker = TestBroker.start(directory, Map.of());
+        Map<String, String> filesAtOnce = Map.of("millrace.passivation.eager-partitions", "2000");
+        try (TestBroker broker = TestBroker.start(directory, filesAtOnce);
                 Admin admin = Admin.create(settings(broker))) {
             admin.createTopics(NAMES.stream()
                             .map(name -> new NewTopic(name, 1, (short) 1))
