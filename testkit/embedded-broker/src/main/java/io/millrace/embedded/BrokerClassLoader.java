@@ -1,15 +1,22 @@
 package io.millrace.embedded;
 
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.URISyntaxException;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.ProtectionDomain;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
-import java.util.regex.Pattern;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.jar.JarFile;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipFile;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
@@ -22,18 +29,18 @@ import org.slf4j.LoggerFactory;
 final class BrokerClassLoader extends URLClassLoader {
     private static final ClassLoader APPLICATION = BrokerClassLoader.class.getClassLoader();
     private static final String SHARED_PACKAGE = BrokerClassLoader.class.getPackageName();
+    private static final int COPY_BUFFER_BYTES = 256 << 10;
 
-    /**
-     * These have most of the classes of a start. They come first, because each class is searched in all jars in order.
-     */
-    private static final Pattern BUSIEST_JARS = Pattern.compile(
-            "akka-|scala-library|millrace-|jackson-(core|databind)|logback-|netty-(common|buffer|transport)-\\d");
+    private record Source(JarFile jar, ProtectionDomain domain) {}
 
     private static EmbeddedBroker.@Nullable Factory factory;
 
     static {
         registerAsParallelCapable();
     }
+
+    /** For each package, the jar in which its first class was found. The jars stay open until the JVM ends. */
+    private final Map<String, Source> sources = new ConcurrentHashMap<>();
 
     private BrokerClassLoader(List<URL> jars) {
         super("millrace-broker", jars.toArray(URL[]::new), getPlatformClassLoader());
@@ -61,10 +68,53 @@ final class BrokerClassLoader extends URLClassLoader {
         return factory;
     }
 
+    /**
+     * Looks first in the jar that had another class of the same package. The default would search the JDK and up to 200
+     * jars for each of the thousands of classes of a start.
+     */
+    @Override
+    protected Class<?> loadClass(String name, boolean resolve) throws ClassNotFoundException {
+        Source source = sources.get(name.substring(0, Math.max(0, name.lastIndexOf('.'))));
+        ZipEntry entry = source == null ? null : source.jar().getEntry(name.replace('.', '/') + ".class");
+        if (source == null || entry == null) {
+            return super.loadClass(name, resolve);
+        }
+        synchronized (getClassLoadingLock(name)) {
+            Class<?> loaded = findLoadedClass(name);
+            return loaded == null ? define(name, source, entry) : loaded;
+        }
+    }
+
+    private Class<?> define(String name, Source source, ZipEntry entry) throws ClassNotFoundException {
+        try (InputStream in = source.jar().getInputStream(entry)) {
+            byte[] bytes = new byte[Math.toIntExact(entry.getSize())];
+            return defineClass(name, bytes, 0, in.readNBytes(bytes, 0, bytes.length), source.domain());
+        } catch (IOException e) {
+            throw new ClassNotFoundException(name, e);
+        }
+    }
+
     @Override
     protected Class<?> findClass(String name) throws ClassNotFoundException {
         boolean isShared = name.startsWith(SHARED_PACKAGE) && name.lastIndexOf('.') == SHARED_PACKAGE.length();
-        return isShared ? APPLICATION.loadClass(name) : super.findClass(name);
+        if (isShared) {
+            return APPLICATION.loadClass(name);
+        }
+        Class<?> found = super.findClass(name);
+        if (!sources.containsKey(found.getPackageName())) {
+            sources.put(found.getPackageName(), sourceOf(found));
+        }
+        return found;
+    }
+
+    private static Source sourceOf(Class<?> type) throws ClassNotFoundException {
+        ProtectionDomain domain = type.getProtectionDomain();
+        try {
+            File file = new File(domain.getCodeSource().getLocation().toURI());
+            return new Source(new JarFile(file, false, ZipFile.OPEN_READ, JarFile.runtimeVersion()), domain);
+        } catch (IOException | URISyntaxException e) {
+            throw new ClassNotFoundException(type.getName(), e);
+        }
     }
 
     /** Copies the nested jars to a temporary directory, because the JDK cannot load classes from a jar in a jar. */
@@ -72,22 +122,26 @@ final class BrokerClassLoader extends URLClassLoader {
         Path directory = Files.createTempDirectory("millrace-embedded-lib-");
         directory.toFile().deleteOnExit();
         List<URL> jars = new ArrayList<>();
-        List<String> names = new ArrayList<>(Files.readAllLines(unpack("index.txt", directory)));
-        names.sort(Comparator.comparing(name -> !BUSIEST_JARS.matcher(name).lookingAt()));
-        for (String name : names) {
-            jars.add(unpack(name, directory).toUri().toURL());
+        byte[] buffer = new byte[COPY_BUFFER_BYTES];
+        for (String name : Files.readAllLines(unpack("index.txt", directory, buffer))) {
+            jars.add(unpack(name, directory, buffer).toUri().toURL());
         }
         return jars;
     }
 
-    private static Path unpack(String name, Path directory) throws IOException {
+    private static Path unpack(String name, Path directory, byte[] buffer) throws IOException {
         try (InputStream nested = BrokerClassLoader.class.getResourceAsStream("lib/" + name)) {
             if (nested == null) {
                 throw new IOException("millrace-embedded-broker lacks " + name + "; build it with 'mvn package'");
             }
             Path file = directory.resolve(name);
             file.toFile().deleteOnExit();
-            Files.copy(nested, file);
+            // Files.copy would write the 140 MB in pieces of 8 KiB.
+            try (OutputStream out = Files.newOutputStream(file)) {
+                for (int count = nested.read(buffer); count >= 0; count = nested.read(buffer)) {
+                    out.write(buffer, 0, count);
+                }
+            }
             return file;
         }
     }
