@@ -8,6 +8,7 @@ import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.partition.replica.api.ReplicaSummary;
 import io.millrace.partition.replica.api.SegmentPolicy;
 import io.millrace.partition.replica.compaction.CleanedLog;
 import io.millrace.partition.replica.compaction.CompactionCheck;
@@ -19,10 +20,13 @@ import io.millrace.raft.log.Retention;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
+import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.raft.log.table.ReplicaTable;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.model.RaftSettings;
 import io.millrace.raft.runtime.RaftCommand;
 import io.millrace.testing.Await;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -49,25 +53,31 @@ class PartitionAgeingTest {
             new CompactionScheduler(new CompactionScheduler.Settings(1_024, 1 << 30), () -> 1 << 30, now::get);
     private final Path directory;
     private final ReplicaGroup group;
+    private final ReplicaTable table;
     private long term;
 
-    PartitionAgeingTest(@TempDir Path directory) {
+    PartitionAgeingTest(@TempDir Path directory) throws IOException {
         this.directory = directory;
         this.group = new ReplicaGroup(
                 KIT,
                 broker -> Disk.in(directory, () -> DiskSpace.NORMAL),
-                RaftSettings.DEFAULT,
+                RaftSettings.DEFAULT.withQuiesceAfterMillis(1),
                 ++lastTopicId,
                 PartitionSettings.DEFAULT,
                 LogSettings.DEFAULT,
                 1);
         group.setSegments(new SegmentPolicy(OptionalLong.empty(), 7 * DAY));
         term = group.awaitLeader(0).term();
+        table = ReplicaTable.read(FileStorage.in(directory));
+        table.start();
+        group.restartWith(table);
+        term = group.awaitLeader(term).term();
     }
 
     @AfterEach
     void stopGroup() {
         group.close();
+        table.close();
     }
 
     @AfterAll
@@ -136,12 +146,59 @@ class PartitionAgeingTest {
         checkUntil(() -> assertThat(values()).isEmpty());
     }
 
+    @Test
+    void passiveReplicaRunsOnlyAtItsDeadlinesAndExpiresRecordsOnTime() {
+        group.changeAndOpen(new Retention(10 * DAY, Retention.UNLIMITED));
+        for (int month = 0; month < 4; month++) {
+            write("month=" + month, now.get());
+            ReplicaSummary summary = passDays(passivate(), 9);
+            assertThat(summary.startOffset()).isEqualTo(month);
+            summary = passDays(summary, 2);
+            assertThat(summary.startOffset()).isEqualTo(month + 1);
+            assertThat(passDays(summary, 19)).as("nothing more is due").isSameAs(summary);
+            start();
+        }
+        assertThat(files("").filter(name -> name.endsWith(".log"))).hasSizeLessThan(3);
+    }
+
+    @Test
+    void passiveReplicaErasesADeletedValueWithinTheMaximumLag() {
+        group.setCompaction(Optional.of(new CompactionPolicy(DAY, 0, 14 * DAY, 1)));
+        for (int round = 0; round < 3; round++) {
+            write("round=" + round + " secret=x", now.get());
+            write("secret", now.get());
+            passDays(passivate(), 15);
+            start();
+            assertThat(values()).contains("" + round).doesNotContain("x");
+        }
+    }
+
+    /** Lets days pass. The replica runs only on those days on which its summary says that work is due. */
+    private ReplicaSummary passDays(ReplicaSummary initial, int days) {
+        ReplicaSummary summary = initial;
+        for (int day = 0; day < days; day++) {
+            if (summary.isCleanupDue(now.addAndGet(DAY), true, DiskSpace.NORMAL)) {
+                start();
+                summary = passivate();
+            }
+        }
+        return summary;
+    }
+
+    private ReplicaSummary passivate() {
+        return group.passivate(new CompactionCheck(cleaner, now.get()));
+    }
+
+    private void start() {
+        group.start(1);
+        term = group.awaitLeader(term).term();
+    }
+
     private void startDay(int day) {
         now.set(START + day * DAY);
         if (day > 0 && day % 6 == 0) {
             group.stop(1);
-            group.start(1);
-            term = group.awaitLeader(term).term();
+            start();
         }
     }
 

@@ -8,7 +8,9 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
+import io.millrace.partition.hosting.PassivationCheck;
 import io.millrace.partition.hosting.ReplicaContext;
+import io.millrace.partition.hosting.ReplicaOwner;
 import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.ReplicaMetrics;
@@ -20,7 +22,9 @@ import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.partition.replica.api.ReplicaSummary;
 import io.millrace.partition.replica.api.SegmentPolicy;
+import io.millrace.partition.replica.compaction.CompactionCheck;
 import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.partition.routing.PeerRouter;
 import io.millrace.partition.routing.ReplicaId;
@@ -38,21 +42,28 @@ import io.millrace.raft.log.cache.OpenLogs;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
+import io.millrace.raft.log.table.ReplicaTable;
+import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.model.RaftSettings;
+import io.millrace.raft.passivation.IdleState;
 import io.millrace.raft.runtime.ElectionLimiter;
 import io.millrace.raft.runtime.RaftCommand;
 import io.millrace.raft.runtime.ReassignmentThrottle;
 import io.millrace.raft.transport.PeerTransport;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 
@@ -71,7 +82,7 @@ public final class ReplicaGroup implements AutoCloseable {
     private final IntFunction<Disk> disks;
     private final RaftSettings raft;
     private final Function<ReplicaId, Optional<TieringPolicy>> tiering;
-    private final OpenLogs openLogs = new OpenLogs();
+    private OpenLogs openLogs = new OpenLogs();
     private final LedPartitions ledPartitions = new LedPartitions();
     private final long topicId;
     /** Read by each replica for the settings that can change at runtime. */
@@ -96,6 +107,8 @@ public final class ReplicaGroup implements AutoCloseable {
     private final Set<Integer> isolated = ConcurrentHashMap.newKeySet();
     private final Set<Integer> stopping = ConcurrentHashMap.newKeySet();
     private final TestProbe<LeaderObserved> observer;
+    private final AtomicReference<Optional<LogPosition>> idleAt = new AtomicReference<>(Optional.empty());
+    private final Queue<ReplicaSummary> summaries = new ConcurrentLinkedQueue<>();
     private final Set<List<?>> announced = ConcurrentHashMap.newKeySet();
     /** Shared by all brokers. A change affects only replicas started afterwards. */
     ReassignmentThrottle throttle = new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED);
@@ -264,7 +277,7 @@ public final class ReplicaGroup implements AutoCloseable {
                         () -> settings,
                         () -> clusterRoles.getOrDefault(broker, ClusterRole.INITIAL),
                         context,
-                        observer.getRef()::tell)));
+                        new Owner())));
     }
 
     /** Sends a reassignment to all running replicas. */
@@ -408,6 +421,40 @@ public final class ReplicaGroup implements AutoCloseable {
     @Override
     public void close() {
         List.copyOf(running.keySet()).forEach(this::stop);
+    }
+
+    /** Restarts a group's only replica with a table, in which it can store its summary. */
+    void restartWith(ReplicaTable table) {
+        close();
+        openLogs = new OpenLogs(Optional.empty(), Optional.of(table));
+        start(brokers.get(0));
+    }
+
+    /** Lets a group's only replica finish the cleanup that is due, and waits until it has passivated. */
+    ReplicaSummary passivate(CompactionCheck cleanup) {
+        Await.until("the replica has passivated", () -> {
+            tellAll(new PassivationCheck(cleanup, 0, idleAt.getAndSet(Optional.empty())));
+            return !summaries.isEmpty();
+        });
+        close();
+        return summaries.remove();
+    }
+
+    private final class Owner implements ReplicaOwner {
+        @Override
+        public void onLeaderObserved(LeaderObserved observed) {
+            observer.getRef().tell(observed);
+        }
+
+        @Override
+        public void onChecked(PassivationCheck check, Optional<IdleState> idle) {
+            idleAt.set(idle.map(IdleState::last));
+        }
+
+        @Override
+        public void onStopped(Optional<ReplicaSummary> summary) {
+            summary.ifPresent(summaries::add);
+        }
     }
 
     /** One broker's view of the network. */
