@@ -14,6 +14,7 @@ import io.millrace.controller.quorum.MetadataStateMachine;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.LiveSettings;
+import io.millrace.node.config.TopicSettingsCache;
 import io.millrace.node.passivation.ReplicaProxies;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.node.routing.RequestRouter;
@@ -86,6 +87,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
     private final ActorRef<ReplicaMessage> metadataReplica;
     private final ReplicaSharding sharding;
     private final ReplicaProxies proxies;
+    private final TopicSettingsCache parsedSettings = new TopicSettingsCache();
     private final ElectionLimiter elections;
     private final ReplicaOpenQueue openQueue = new ReplicaOpenQueue();
 
@@ -324,7 +326,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
 
     @Override
     public ReplicaSpec spec(ReplicaId id, TopicMetadata topic) {
-        TopicSettings topicSettings = TopicSettings.of(topic.effectiveSettings());
+        TopicSettings topicSettings = parsedSettings.of(topic);
         return new ReplicaSpec(
                 id,
                 topic.bootstrapReplicas(id.partition()),

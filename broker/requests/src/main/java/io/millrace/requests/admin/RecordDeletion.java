@@ -2,6 +2,7 @@ package io.millrace.requests.admin;
 
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.node.config.TopicSettingsCache;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
@@ -13,7 +14,6 @@ import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.DeleteRecordsRequest;
 import io.millrace.protocol.v1.DeleteRecordsResponse;
 import io.millrace.requests.metadata.TopicLookup;
-import io.millrace.requests.produce.TopicSettingsCache;
 import io.millrace.requests.request.AccessControl;
 import io.millrace.requests.request.RequestContext;
 import io.millrace.requests.request.RequestTimeouts;

@@ -5,6 +5,7 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
+import io.millrace.node.config.TopicSettingsCache;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.RecordError;
 import io.millrace.node.error.RequestError;

@@ -1,11 +1,11 @@
-package io.millrace.requests.produce;
+package io.millrace.node.config;
 
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 
-/** A direct-mapped cache of parsed topic settings, so that a produce request need not parse them. Thread-safe. */
+/** A direct-mapped cache of parsed topic settings, so that a request need not parse them. Thread-safe. */
 public final class TopicSettingsCache {
     private static final int SLOTS = 256;
 
