@@ -25,6 +25,8 @@ import org.jspecify.annotations.Nullable;
  * bytes in, bytes out and requests. An idle cluster is therefore balanced by leader count, and traffic matters more as
  * it grows. A balanced cluster is left alone. Transfers to the preferred leader come first.
  *
+ * <p>Passive partitions have no weight and are never transferred, because a transfer would wake them.
+ *
  * <p>Each topic comes first: no transfer concentrates one, and those that spread one are made even if the totals are
  * even ({@link TopicSpread}).
  *
@@ -214,6 +216,7 @@ public final class LeaderBalancer {
                 brokers.put(id, new Broker(id, broker.capacity()));
             }
         });
+        long active = led.values().stream().filter(one -> !one.load().passive()).count();
         double bytesIn = 0;
         double bytesOut = 0;
         double requests = 0;
@@ -231,14 +234,14 @@ public final class LeaderBalancer {
                 BalancerInput.LeaderReport known = led.get(id);
                 boolean inSync = countReplicas(topic, partition, known);
                 Broker leader = known == null ? null : brokers.get(known.broker());
-                if (known == null || leader == null) {
+                if (known == null || leader == null || known.load().passive()) {
                     continue;
                 }
                 double traffic = (known.load().bytesInPerSecond() / bytesIn
                                 + known.load().bytesOutPerSecond() / bytesOut
                                 + known.load().requestsPerSecond() / requests)
                         / 3;
-                double weight = 1.0 / led.size() + traffic;
+                double weight = 1.0 / active + traffic;
                 account(leader, id, weight, 1);
                 if (inSync && !history.isInCooldown(id, cooldownCutoffMillis)) {
                     List<Integer> planned = topic.targetReplicas(partition);

@@ -11,6 +11,7 @@ import com.fasterxml.jackson.annotation.JsonFormat;
  * @param bytesInPerSecond produced bytes as received by the leader; all rates are smoothed over about 30 seconds
  * @param bytesOutPerSecond bytes fetched by consumers, excluding replication
  * @param requestsPerSecond produce and fetch requests
+ * @param passive whether the partition is passive; brokers before release 2.2.0 neither send nor read this element
  */
 @JsonFormat(shape = JsonFormat.Shape.ARRAY)
 public record PartitionLoad(
@@ -19,10 +20,23 @@ public record PartitionLoad(
         int laggingReplicas,
         long bytesInPerSecond,
         long bytesOutPerSecond,
-        long requestsPerSecond) {
+        long requestsPerSecond,
+        boolean passive) {
+    /** Creates the load of an active partition. */
+    public PartitionLoad(
+            int partition,
+            long sizeBytes,
+            int laggingReplicas,
+            long bytesInPerSecond,
+            long bytesOutPerSecond,
+            long requestsPerSecond) {
+        this(partition, sizeBytes, laggingReplicas, bytesInPerSecond, bytesOutPerSecond, requestsPerSecond, false);
+    }
+
     /** Returns whether the difference could matter for balancing. */
     boolean differsMateriallyFrom(PartitionLoad reported) {
         return laggingReplicas != reported.laggingReplicas
+                || passive != reported.passive
                 || differs(sizeBytes, reported.sizeBytes, 1_024)
                 || differs(bytesInPerSecond, reported.bytesInPerSecond, 1_024)
                 || differs(bytesOutPerSecond, reported.bytesOutPerSecond, 1_024)

@@ -65,6 +65,17 @@ class LeaderBalancerTest {
     }
 
     @Example
+    void passivePartitionsAreNeitherCountedNorWoken() {
+        SimulatedLeaders cluster = new SimulatedLeaders(3, 120, 3);
+        cluster.restart(2);
+        cluster.passive.addAll(cluster.partitions().subList(12, 120));
+        assertThat(plan(cluster.balancerInput(id -> 0)).moves()).hasSize(4).allMatch(move -> move.partition() < 12);
+
+        cluster.passive.addAll(cluster.partitions());
+        assertThat(plan(cluster.balancerInput(id -> 0)).moves()).isEmpty();
+    }
+
+    @Example
     void busyPartitionsWeighMoreThanIdleOnes() {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 12, 3);
         List<PartitionKey> onOne = cluster.partitions().stream()

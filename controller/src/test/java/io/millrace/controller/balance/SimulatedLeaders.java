@@ -27,6 +27,8 @@ public final class SimulatedLeaders {
     /** The brokers whose disks are full. */
     final Set<Integer> full = new TreeSet<>();
 
+    final Set<PartitionKey> passive = new TreeSet<>();
+
     long nowMillis = 1_000_000;
 
     public SimulatedLeaders(int brokers, int partitions, int replicationFactor) {
@@ -80,7 +82,8 @@ public final class SimulatedLeaders {
             for (PartitionKey id : partitions()) {
                 if (leaders.getOrDefault(id, 0) == broker) {
                     long bytes = bytesPerSecond.applyAsLong(id);
-                    led.add(new PartitionLoad(id.partition(), 0, 0, bytes, 2 * bytes, bytes / 1_000));
+                    led.add(new PartitionLoad(
+                            id.partition(), 0, 0, bytes, 2 * bytes, bytes / 1_000, passive.contains(id)));
                 }
             }
             reports.put(

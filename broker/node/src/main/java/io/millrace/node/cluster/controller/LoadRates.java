@@ -62,7 +62,8 @@ final class LoadRates {
                     lagging,
                     Math.round(in.perSecond()),
                     Math.round(out.perSecond()),
-                    Math.round(requestRate.perSecond()));
+                    Math.round(requestRate.perSecond()),
+                    meter.isPassive());
             idle = load.bytesInPerSecond() + load.bytesOutPerSecond() + load.requestsPerSecond() == 0;
             reported.put(key, load);
         }
