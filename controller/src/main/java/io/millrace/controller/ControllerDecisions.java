@@ -71,6 +71,13 @@ final class ControllerDecisions {
             LiveBrokers live,
             Supplier<ReplicaWeights> weights) {
         ControllerResult result = dispatch(request, metadata, live, weights);
+        if (result instanceof Submit proposed) {
+            Optional<String> problem = TieredReplicaLimit.validate(
+                    request, proposed.command(), metadata, configuration.activeReplicasMax());
+            if (problem.isPresent()) {
+                return new Respond(new ControllerReply.InvalidRequest(problem.get()));
+            }
+        }
         if (request instanceof ControllerCommand.Validatable change
                 && change.dryRun()
                 && result instanceof Submit submit) {

@@ -139,6 +139,28 @@ class ControllerDecisionsTest {
     }
 
     @Test
+    void tieredReplicasMayTakeHalfOfTheActiveOnes() {
+        Map<String, String> tiered = Map.of("remote.storage.enable", "true");
+        ClusterMetadata metadata = atLevel(3);
+        for (var request : List.of(
+                TestCommands.createTopic("local", 90, 1, List.of(), Map.of(), 1, REPLY_TO),
+                TestCommands.createTopic("tiered", 50, 1, List.of(), tiered, 2, REPLY_TO))) {
+            var accepted = (ControllerResult.Submit)
+                    decisions.decide(request, metadata, live(1), () -> ReplicaWeights.UNIFORM);
+            metadata = apply(metadata, accepted.command());
+        }
+
+        for (var request : List.<ControllerCommand.Request>of(
+                TestCommands.createTopic("another", 1, 1, List.of(), tiered, 3, REPLY_TO),
+                TestCommands.alterTopic("tiered", Map.of(), List.of(), 51, List.of(), 4, REPLY_TO),
+                TestCommands.alterTopic("local", tiered, List.of(), 0, List.of(), 5, REPLY_TO))) {
+            assertThat(replyOf(decisions.decide(request, metadata, live(1), () -> ReplicaWeights.UNIFORM)))
+                    .asString()
+                    .contains("tiered replicas; the limit is 50");
+        }
+    }
+
+    @Test
     void invalidSettingIsRejectedByName() {
         assertThat(replyOf(createWith(Map.of("flush.interval.ms", "50"))))
                 .isEqualTo(new ControllerReply.InvalidTopicSettings(

@@ -106,6 +106,11 @@ public final class Samples {
             }
 
             @Override
+            public int activeReplicasMax() {
+                return 100;
+            }
+
+            @Override
             public Optional<String> validateName(String name) {
                 return name.equals("fixed") ? Optional.of("fixed needs a restart") : Optional.empty();
             }

@@ -28,4 +28,7 @@ public interface BrokerConfiguration {
 
     /** Returns the configured {@link CoordinatorCount}. */
     int coordinators();
+
+    /** Returns how many replicas this broker can run at once. The other brokers are assumed to be as large. */
+    int activeReplicasMax();
 }

@@ -28,7 +28,12 @@ public record TieringRules(int featureLevel, Set<Integer> brokersWithoutStore, M
 
     /** Returns whether a topic is tiered, without parsing all of its settings. */
     public static boolean isTiered(TopicMetadata topic) {
-        String value = topic.settings().get(TopicSetting.REMOTE_STORAGE_ENABLE.name());
+        return enablesTiering(topic.settings());
+    }
+
+    /** Returns whether a topic with these overrides is tiered. */
+    public static boolean enablesTiering(Map<String, String> overrides) {
+        String value = overrides.get(TopicSetting.REMOTE_STORAGE_ENABLE.name());
         return value != null && Boolean.parseBoolean(value.strip());
     }
 

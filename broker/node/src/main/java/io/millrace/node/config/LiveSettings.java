@@ -202,4 +202,9 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
     public int coordinators() {
         return startupSettings.cluster().coordinators();
     }
+
+    @Override
+    public int activeReplicasMax() {
+        return get().passivation().activeReplicasMax();
+    }
 }
