@@ -25,8 +25,9 @@ public record MemberDecisions(long generation, long seedBootId, List<Long> downe
     }
 
     /**
-     * Applies a command. It has no effect if it is for an earlier generation. A downed member can down no other, so the
-     * two sides of a network partition never down each other.
+     * Applies a command. It has no effect if it is for another generation, or if a downed member has proposed to down
+     * others. Suppose that A and B cannot reach each other, and each proposes to down the other. The proposal that
+     * commits first takes effect and the second is ignored, so one of the two remains a member.
      */
     public MemberDecisions apply(MetadataCommand.MemberChange change) {
         if (change.generation() != generation) {

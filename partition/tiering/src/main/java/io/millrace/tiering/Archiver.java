@@ -167,7 +167,10 @@ public final class Archiver {
         return new RemoteLog.Prepared(pointer, garbage, round.sweep() || leavesOrphans, editor.damage(), uncopied);
     }
 
-    /** The schemas precede their records, so that a restore never finds an id without its schema. */
+    /**
+     * Uploads the schemas that a data object uses. Call it before the upload of that object. In the other order, the
+     * loss of the cluster between the two would leave records in the store that a restore cannot decode.
+     */
     private void uploadSchemas(RemotePartition partition, Set<Integer> ids, Set<UUID> guids) throws IOException {
         String directory = partition.topicDirectory() + ObjectKeys.SCHEMAS;
         guids.removeIf(guid -> written.contains(directory + guid));
@@ -212,8 +215,12 @@ public final class Archiver {
     }
 
     /**
-     * Copies the oldest object first, because the retention of a running source deletes that one next. A missing object
-     * is skipped only if its owner has let it expire. Otherwise the copy stops, because the object may come back.
+     * Copies one data object of a restored partition from the source's directory into its own. It takes the oldest,
+     * because the retention of a source that is still running deletes that one next.
+     *
+     * <p>If the object is missing, the source's latest manifest shows why. If that manifest starts after the object,
+     * the source has deleted it for good, and it is skipped. Otherwise the copy stops here, because an operator may put
+     * the object back.
      */
     private void copyOldestRestoredObject(
             RemotePartition partition, UploadRound round, ManifestEditor editor, long restoredEnd) throws IOException {
@@ -246,7 +253,9 @@ public final class Archiver {
                     editor.applyRetention(round);
                     return;
                 }
-                editor.onDamage(missing); // A log has no gaps, so reads of this range report the missing copy.
+                // Earlier objects have been copied, and a manifest cannot omit a range in its middle. It therefore
+                // refers to the copy that does not exist, and reads of this range report it as missing.
+                editor.onDamage(missing);
             }
             editor.replace(copy, store, partition.directory(), round.generation());
         } catch (DamagedObjectException e) {
@@ -325,7 +334,10 @@ public final class Archiver {
         return editor.build(partition.topic());
     }
 
-    /** Fails the round before its commit, which would let replicas and the store delete records. */
+    /**
+     * Checks a new manifest before it is committed. After the commit, replicas delete local segments and the leader
+     * deletes the garbage, so a wrong manifest would lose records.
+     */
     private static void checkInvariants(
             @Nullable ManifestPointer base, ManifestPointer next, RemoteManifest manifest, List<String> garbage) {
         Invariant.check(
@@ -409,8 +421,11 @@ public final class Archiver {
     }
 
     /**
-     * Lets the source be deleted once all partitions have copied their objects. A topic that was restored from this one
-     * meanwhile may refer to the source's objects too.
+     * Marks this partition as copied. The last partition also deletes the topic's reference to its source, which lets
+     * the source's cluster delete those objects.
+     *
+     * <p>The reference stays in one case. Suppose that this topic B was restored from A, and C was restored from B
+     * before B had copied everything. C's manifests then refer to objects of A, which only B's reference protects.
      */
     private void releaseSource(RemotePartition partition) throws IOException {
         String topic = partition.topicDirectory();
@@ -470,8 +485,10 @@ public final class Archiver {
     /**
      * Deletes the objects of a cluster's deleted topics. It keeps those that a restored topic is still copying.
      *
-     * <p>This marks a deletion and then looks for copies. A restore records its source and then looks for the mark, so at
-     * least one of them sees the other.
+     * <p>Another cluster may start to restore a topic just as this one deletes it, and the store has no locks. Each
+     * side therefore writes before it reads. This method writes a deletion marker and then looks for restored topics. A
+     * restore records its source and then looks for the marker. In any order, either the objects are kept or the
+     * restore is refused.
      *
      * @param isDeleted must return false for a topic that is newer than the caller's metadata. Such a topic is missing
      *     from that metadata, but has not been deleted.

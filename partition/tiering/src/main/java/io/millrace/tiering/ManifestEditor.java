@@ -233,7 +233,8 @@ final class ManifestEditor {
     }
 
     RemoteManifest build(RemoteManifest.Topic topic) {
-        // A restored topic continues at the end offset, and its own records must not be hidden.
+        // Cut the discarded ranges off at the end offset. A topic that is restored from this manifest writes its own
+        // records from that offset on, and a longer range would hide them.
         List<DiscardedRange> uploaded = discarded.stream()
                 .filter(it -> it.overlaps(startOffset, endOffset))
                 .map(it -> new DiscardedRange(it.from(), Math.min(it.until(), endOffset), it.producerId()))

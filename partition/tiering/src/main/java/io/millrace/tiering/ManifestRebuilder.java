@@ -19,8 +19,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * The reconstruction of a committed manifest from a partition's data objects, after it or one of its pages was damaged.
  *
- * <p>Failed rounds leave objects that overlap the right ones. A leader uploads from an offset only while the committed
- * manifest ends there, so of the objects that cover an offset, the one with the highest generation is the right one.
+ * <p>Data objects can overlap. Suppose that a round uploads the offsets 100 to 150 and fails before its commit, and the
+ * next round uploads 100 to 180. A leader uploads from offset 100 only while the committed manifest ends there, so the
+ * later object proves that the earlier one was not committed. Of the objects that cover an offset, the one with the
+ * highest generation is therefore the right one.
  */
 final class ManifestRebuilder {
     private static final Generation LAST = new Generation(Long.MAX_VALUE, Long.MAX_VALUE);
@@ -41,8 +43,9 @@ final class ManifestRebuilder {
     }
 
     /**
-     * Returns a replacement for the corrupt latest manifest of a cluster that may be gone, or empty if the objects have a
-     * gap. It has all records of those objects, including trimmed ones, and a topic without partitions and settings.
+     * Builds a manifest for a restore whose source has a corrupt latest manifest, or returns empty if the data objects
+     * have a gap. The source cluster may be gone, so only the objects are known. The result therefore includes any
+     * trimmed records that they still hold, and describes the topic with 0 partitions and no settings.
      */
     static Optional<RemoteManifest> salvage(ObjectStore store, String directory) throws IOException {
         String topic = directory.substring(0, directory.lastIndexOf('/', directory.length() - 2) + 1);

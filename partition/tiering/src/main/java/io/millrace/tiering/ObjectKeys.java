@@ -16,9 +16,9 @@ public final class ObjectKeys {
     static final String MANIFESTS = "manifests/";
     static final String PAGES = "pages/";
     static final String DATA = "data/";
-    /** In a topic's directory, followed by an id. */
+    /** The subdirectory of a topic that has one object for each schema, named by the schema's id. */
     static final String SCHEMAS = "schemas/";
-    /** The empty object in a topic's directory that precedes the deletion of the others. */
+    /** The empty object that marks a topic as deleted. It is written before the topic's objects are deleted. */
     static final String DELETED = "deleted";
     /** The empty object in the directory of a restored partition that no longer needs its source. */
     static final String COPIED = "copied";

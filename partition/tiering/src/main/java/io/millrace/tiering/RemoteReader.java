@@ -64,8 +64,9 @@ public final class RemoteReader {
     }
 
     /**
-     * Like {@link #latestManifest}, but replaces a corrupt manifest with one from the data objects, whose topic has no
-     * partitions. A missing manifest stays an error, because the topic may be partly deleted.
+     * Like {@link #latestManifest}, but rebuilds a corrupt manifest from the data objects. The caller can recognize
+     * such a result by its partition count of 0. A missing manifest stays an error, because the topic may be partly
+     * deleted.
      */
     public Optional<RemoteManifest> latestOrSalvagedManifest(String directory) throws IOException {
         try {
@@ -86,7 +87,8 @@ public final class RemoteReader {
                     latest.headSet(latest.last()).clear();
                 }));
         if (latest.isEmpty()) {
-            // A partition writes a manifest before its first data object, so any data object proves that it was lost.
+            // A partition writes a manifest before its first data object. If a data object exists, the partition is
+            // therefore not new, but has lost its manifest.
             store.forEachKey(directory + ObjectKeys.DATA, key -> {
                 throw new DamagedObjectException(store.urlOf(directory + ObjectKeys.MANIFESTS + "*"), "is missing");
             });

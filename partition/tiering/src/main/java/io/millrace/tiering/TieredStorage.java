@@ -174,7 +174,10 @@ public final class TieredStorage implements Closeable {
             });
         }
 
-        /** Damage that can be repaired fails like an outage, so that the client retries. */
+        /**
+         * Runs a read on the read pool. If it finds a damaged manifest or page that the leader can rebuild, it fails
+         * with a retriable error instead of reporting corruption, so that the client waits for the repair.
+         */
         private <T> CompletionStage<T> submitRead(ManifestPointer pointer, Callable<T> read) {
             return storage.reads.submit(replica.topic(), () -> {
                 try {

@@ -42,10 +42,12 @@ final class PeerLiveness {
     static final int PEERS_MAX = 1_024;
     static final int STATE_BYTES_MAX = 512;
 
-    /** The longest route connects any five brokers that are connected at all. */
+    /**
+     * The most brokers between the two ends of a route. Three connect five brokers even if their links form a chain.
+     */
     static final int RELAYS_MAX = 3;
 
-    /** With fewer links, an update costs less than the timer that would postpone it. */
+    /** The number of links from which updates are rate-limited. With fewer, an update costs less than a timer. */
     private static final int PACED_LINKS_MIN = 8;
 
     private static final long NEVER = Long.MIN_VALUE / 2;
@@ -54,7 +56,7 @@ final class PeerLiveness {
         /** The sender on the inbound connection, or null if there is none. */
         @Nullable PeerId peer;
 
-        /** The last one on the current outbound connection. */
+        /** The last heartbeat received on the current outbound connection, or null. */
         @Nullable Heartbeat heartbeat;
 
         long inboundMillis;
@@ -178,7 +180,10 @@ final class PeerLiveness {
         return linked;
     }
 
-    /** Returns whether the link to a broker carries the metadata group, so that a stale broker can catch up. */
+    /**
+     * Returns whether the metadata group may use the link to a broker, although one of the two has withdrawn. That is
+     * allowed if the cause is stale metadata, because the stale broker could otherwise never catch up.
+     */
     boolean carriesMetadata(int brokerId) {
         Link link = links.get(brokerId);
         return link != null
@@ -196,7 +201,11 @@ final class PeerLiveness {
         }
     }
 
-    /** The limit is one tick below a third of the timeout, because a silence may be noticed only at the next tick. */
+    /**
+     * Returns whether heartbeats list this link as working. Once they do not, the other brokers offer their routes.
+     * That must happen by a third of the timeout, and a silence may be noticed one tick late, so the limit is one tick
+     * lower.
+     */
     private boolean isWorking(Link link, long nowMillis) {
         return !link.bypassed
                 && nowMillis - link.heardMillis()
@@ -214,7 +223,7 @@ final class PeerLiveness {
                 : OptionalLong.empty();
     }
 
-    /** Returns how many links, routes and offers have been examined, as a measure of work that no machine affects. */
+    /** Returns how many links, routes and offers have been examined. Tests use this to measure work without a clock. */
     long entriesExamined() {
         return entriesExamined;
     }
@@ -314,7 +323,13 @@ final class PeerLiveness {
         return byBroker;
     }
 
-    /** An offer must not revive a crashed broker just because its sender has not seen the connections close yet. */
+    /**
+     * Returns whether an offered route may be used.
+     *
+     * <p>Suppose that broker C crashes. This broker sees C's connections close, but B has not seen that yet, and still
+     * offers a route to C. Accepting it would make C look alive again, and delay the failover. An offer therefore
+     * counts only if C was heard on that route clearly after this broker lost its own link.
+     */
     private boolean isUsable(Heartbeat.Offer offer, int via, long heardMillis) {
         int brokerId = offer.peer().brokerId();
         Link own = links.get(brokerId);
@@ -324,7 +339,10 @@ final class PeerLiveness {
                 && (own == null || heardMillis > own.lostMillis + timeoutMillis / 10);
     }
 
-    /** Prefers the link, and then the current route, because a change loses the requests in flight. */
+    /**
+     * Chooses the route to one broker. It prefers the direct link, and otherwise keeps the current route if possible,
+     * because each change of the route loses the requests in flight.
+     */
     private Optional<Candidate> choose(List<Candidate> candidates, @Nullable Chosen before, long nowMillis) {
         Optional<Candidate> current = candidates.stream()
                 .filter(candidate -> before != null && candidate.path.via == before.candidate.path.via)
@@ -338,10 +356,16 @@ final class PeerLiveness {
     }
 
     /**
-     * A repaired link must first work for a while, because it starts with old bytes, which may end with a close.
+     * Returns whether another route should replace the current one.
      *
-     * @param overtaken whether another route has been clearly fresher for some time. All routes to a paused broker grow
-     *     stale together, and they recover at almost the same time.
+     * <p>A direct link that was cut must work for half of the timeout before it replaces a working relay. When the
+     * network returns, TCP first delivers the bytes that were sent before. The link then looks healthy, although the
+     * peer may have closed the connection meanwhile.
+     *
+     * <p>A relay replaces a stale route only if it has been fresher for some time. When a paused broker resumes, all
+     * routes to it recover almost together, and a relay may happen to be first. That is no reason to switch.
+     *
+     * @param overtaken whether another route has been clearly fresher for a tenth of the timeout
      */
     private boolean replaces(Candidate other, Candidate current, boolean overtaken, long nowMillis) {
         boolean stale = !isFresh(current.heardMillis, nowMillis);
@@ -379,7 +403,8 @@ final class PeerLiveness {
                 offers.add(new Heartbeat.Offer(
                         own.path.peer, own.state, own.relays, route.epoch, (int) (nowMillis - heardMillis)));
             } else if (route == null || !direct.contains(since.getKey())) {
-                wanted.remove(); // The update that finds the route working again has the map rebuilt.
+                // If the route works again later, update() marks this map as stale, which restores the entry.
+                wanted.remove();
             }
         }
         return new Heartbeat(
@@ -403,7 +428,10 @@ final class PeerLiveness {
         return link.wantedSinceMillis;
     }
 
-    /** A link may have been heard since the last update, because that alone causes none. */
+    /**
+     * Returns when a route was last heard. The time in the route itself can be too old, because a heartbeat that
+     * changes nothing causes no {@link #update}. For a direct route, the link has the current time.
+     */
     private long lastHeardMillis(Candidate route) {
         Link link = links.get(route.path.via);
         return route.relays == 0 && link != null && link.closures == route.path.closures

@@ -103,7 +103,8 @@ final class PeerMonitor {
 
     synchronized void onHeartbeat(int brokerId, Heartbeat heartbeat) {
         liveness.onHeartbeat(brokerId, heartbeat, clock.millis());
-        // On a slow network, the whole window waits in the send queue. Backlogs may use half of the send budget.
+        // On a slow network, all bytes that the window allows wait in this broker's send queue, so the window must fit
+        // into that queue. The windows of all peers together may use half of the memory for send queues.
         int queuedBytesMax = windowFor(Math.min(limits.queueBytesMax(), sharePerPeer(limits.sendBytesMax() / 2)));
         sendWindow(brokerId)
                 .setLimit(
@@ -120,7 +121,9 @@ final class PeerMonitor {
 
     synchronized void onOutboundClosed(int brokerId) {
         liveness.onOutboundClosed(brokerId, clock.millis());
-        sendWindow(brokerId).setLimit(Long.MAX_VALUE); // A relayed route would never update the limit.
+        // The limit comes from the heartbeats on this connection. If a relay now takes over, no more of them arrive,
+        // and the last limit would stay forever.
+        sendWindow(brokerId).setLimit(Long.MAX_VALUE);
         scheduleUpdate();
     }
 

@@ -178,12 +178,17 @@ public final class BrokerTiering implements AutoCloseable {
                 source.isPresent()));
     }
 
-    /** Includes the effective retention, so that the defaults of a restoring cluster do not expire the history. */
+    /**
+     * Returns the description from which a restore recreates the topic. It includes the retention limits even if they
+     * are only this cluster's defaults. Otherwise, a cluster with shorter defaults would delete the history that it has
+     * just restored.
+     */
     private static RemoteManifest.Topic describe(TopicMetadata topic, Retention local, Retention total) {
         TreeMap<String, String> all = new TreeMap<>(topic.effectiveSettings());
         all.putIfAbsent(TopicSetting.RETENTION_MS.name(), TextType.LIMIT.format(total.maxAgeMillis()));
         all.putIfAbsent(TopicSetting.RETENTION_BYTES.name(), TextType.LIMIT.format(total.maxBytes()));
-        // A default may have fallen below a local limit, which a restore would refuse.
+        // An operator may have lowered the default retention below this topic's local retention. A restore could not
+        // create a topic with that combination, so omit the local limit.
         if (local.maxAgeMillis() > total.maxAgeMillis()) {
             all.remove(TopicSetting.LOCAL_RETENTION_MS.name());
         }
@@ -224,7 +229,8 @@ public final class BrokerTiering implements AutoCloseable {
                 .inBackground(
                         () -> check.run(clusterId.get(), metadata.brokers().keySet(), liveBrokers, isInUse)));
         if (metadata.controllerId().equals(OptionalInt.of(settings.brokerId()))) {
-            // An upload that was in flight can complete after the first collection.
+            // Repeat the collection for a short time after a topic is deleted. One of its leaders may still have an
+            // upload in flight, whose object appears only after the first collection has listed the directory.
             boolean repeats = collecting.endedMillis < lastDeletionMillis + 3 * RETRY_MILLIS;
             collecting.startIfDue(monotonicMillis, repeats ? RETRY_MILLIS : COLLECTION_INTERVAL_MILLIS, () -> {
                 LongPredicate isDeleted = metadata.deletedTopicIds();

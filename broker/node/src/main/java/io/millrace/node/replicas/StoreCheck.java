@@ -35,8 +35,10 @@ final class StoreCheck {
     }
 
     /**
-     * Returns whether the last successful check found the markers of most of these brokers. Unlike with a majority of
-     * the live brokers, this cannot hold for the private directory of an isolated broker. Thread-safe.
+     * Returns whether the last successful check found the markers of most registered brokers. Thread-safe.
+     *
+     * <p>A majority of the live brokers would not be enough. An isolated broker sees only itself as alive, so it would
+     * take a directory on its own disk for the shared store.
      */
     boolean isShared(Set<Integer> registered) {
         return registered.stream().filter(marked::contains).count() > registered.size() / 2;

@@ -127,7 +127,8 @@ final class ReplicaTiering {
                     owner.requestRound();
                 }
                 owner.setFutureTimestamps(state.futureTimestamps());
-                // Gaps exist only from feature level 4, and earlier releases cannot read a manifest with these ranges.
+                // Earlier releases cannot read a manifest that lists discarded ranges, so they need feature level 4.
+                // Offset gaps are recorded only from that level on, so a recorded gap proves that the cluster has it.
                 owner.setDiscarded(
                         state.gaps().equals(OffsetGaps.NONE)
                                 ? List.of()
@@ -163,8 +164,12 @@ final class ReplicaTiering {
     }
 
     /**
-     * A replica that gets a snapshot with neither the file nor a manifest pointer could take the records for deleted. The
-     * file therefore stays until the deletion of the current segment has produced a new snapshot.
+     * Releases the local compacted log of a topic that was compacted before it was tiered, once it has been uploaded.
+     *
+     * <p>The current Raft snapshot may be older than the upload, and so have no manifest pointer. If the file were
+     * deleted now, a follower that is rebuilt from that snapshot would get neither the records nor their location in
+     * the store, and could treat them as deleted. The first call therefore only rolls the segment. A later call
+     * releases the file, after the deletion of that segment has produced a newer snapshot.
      */
     private void evictCompactedLog(long endOffset) {
         if (evictionIndex == 0) {
@@ -217,7 +222,10 @@ final class ReplicaTiering {
                 (prepared, failure) -> new StepEnded(owner, prepared, UploadScheduler.Outcome.NOT_PREPARED, failure));
     }
 
-    /** A topic that was compacted before it was tiered still has its compacted log. */
+    /**
+     * Reads local records for an upload. If the topic was compacted before it was tiered, its oldest records are in the
+     * compacted log instead of the segments.
+     */
     private static CompletionStage<LogSlice> read(ReplicaLog log, long offset, long endOffset, long commitIndex) {
         return offset < log.compactedEndOffset()
                 ? log.readCompacted(offset, endOffset, READ_BYTES).thenApply(LogSlice::of)
@@ -231,7 +239,8 @@ final class ReplicaTiering {
         if (step.owner() != scheduler) {
             return; // The leadership has ended. A later sweep deletes what the round has written.
         } else if (prepared != null) {
-            // A majority fsyncs this entry, and with it the uploaded records, whatever the flush policy is.
+            // Replicas fsync a manifest entry under every flush policy, which also flushes the records before it. A
+            // power failure therefore cannot leave the log shorter than a committed manifest.
             proposed = prepared;
             propose(EntryType.MANIFEST, prepared.pointer().toBytes());
             return;

@@ -23,7 +23,10 @@ final class RedoFile implements Closeable {
     /** The maximum size of the records of one group. */
     static final int GROUP_BYTES_MAX = BufferPool.BUFFER_BYTES - HEADER_BYTES;
 
-    /** The name of an obsolete file that awaits reuse. Its groups are invalid under any other name's salt. */
+    /**
+     * The name of an obsolete file that is kept for reuse. It need not be erased: it gets a name with a new salt, and
+     * its old groups then fail the check of their header.
+     */
     static final String SPARE = "spare";
 
     private static final Pattern NAME = Pattern.compile("[0-9]{20}-[0-9a-f]{16}\\.redo");
@@ -63,7 +66,11 @@ final class RedoFile implements Closeable {
                 .toList();
     }
 
-    /** Deletes files, oldest first, because a barrier must outlive the records that it cancels. */
+    /**
+     * Deletes files durably, oldest first. Suppose that file 1 has records of a log, and file 2 has the barrier that
+     * cancels them. If file 2 were deleted first and the broker then crashed, the replay would apply the cancelled
+     * records.
+     */
     static void deleteInOrder(Storage directory, List<String> names) throws IOException {
         for (String name : names) {
             directory.delete(name);
@@ -87,8 +94,9 @@ final class RedoFile implements Closeable {
     }
 
     /**
-     * Reads all records, except those of invalid groups. An invalid last group is torn. Any other must have been
-     * durable, and is reported as a gap.
+     * Reads the records of all valid groups. An invalid group at the end of the file is ignored, because a crash may
+     * have interrupted its write. An invalid group before a valid one is reported as a gap: each group is fsynced
+     * before the next is written, so it was durable and has been damaged since.
      */
     void read(Visitor visitor, GapVisitor gaps) throws IOException {
         ByteBuffer group = BufferPool.SHARED.acquire();

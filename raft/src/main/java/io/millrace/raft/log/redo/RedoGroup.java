@@ -28,7 +28,9 @@ final class RedoGroup {
         try {
             buffer = BufferPool.SHARED.acquire();
         } catch (OutOfMemoryError e) {
-            failure = e; // It fails in its turn, because a checkpoint relies on records completing in order.
+            // Do not throw here. The group must fail only after the groups before it have been written, because a
+            // checkpoint assumes that all records of a log are finished once its latest one is.
+            failure = e;
         }
     }
 
@@ -55,7 +57,9 @@ final class RedoGroup {
                 record.writeTo(buffer.duplicate().position(position));
             }
         } catch (RuntimeException | Error e) {
-            failure = e; // The space still has the bytes of the buffer's last use, which must not be logged.
+            // Fail the whole group. The buffer comes from a pool, so the reserved space still holds unrelated bytes,
+            // which would otherwise be written with a valid checksum.
+            failure = e;
         } finally {
             copied.release();
         }

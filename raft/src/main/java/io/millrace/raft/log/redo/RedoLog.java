@@ -56,7 +56,10 @@ import org.slf4j.LoggerFactory;
 public final class RedoLog implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RedoLog.class);
 
-    /** A larger append costs more to write twice than to fsync by itself. */
+    /**
+     * The size limit for an append in the redo log. Each such append is written twice, here and to its segment. Above
+     * this size, the second write costs more than the fsync that it saves.
+     */
     static final int APPEND_BYTES_MAX = 64 * 1024;
 
     private static final long QUEUE_BYTES_MAX = 16 << 20;
@@ -65,20 +68,31 @@ public final class RedoLog implements AutoCloseable {
     /** The size up to which a log collects frames in memory before it writes them to its segment. */
     private static final long SEGMENT_WRITE_BYTES = 256 << 10;
 
-    /** The limit on those frames for all logs. They have no disk space yet, so the broker's ballast file reserves it. */
+    /**
+     * The limit on the frames that all logs together hold in memory. They may have been acknowledged, so they must
+     * still fit into their segments if another program fills the disk. The broker's ballast file reserves that space.
+     */
     public static final long UNWRITTEN_BYTES_MAX =
             Math.min(96 << 20, Runtime.getRuntime().maxMemory() / 8);
 
-    /** What the logs share while the disk keeps up. */
+    /**
+     * The memory that is divided among the logs for unwritten frames. The rest of the limit is headroom for frames that
+     * arrive while the segments are being written.
+     */
     private static final long UNWRITTEN_BYTES_TARGET = UNWRITTEN_BYTES_MAX * 3 / 4;
 
-    /** After a failed checkpoint, a full disk causes no other one for this multiple of its duration. */
+    /**
+     * The pause between the checkpoints that barriers start on a full disk, as a multiple of the last one's duration.
+     */
     private static final int RETRY_PAUSE_FACTOR = 10;
 
     /** Enough concurrent fsyncs to keep a disk's queue busy. */
     private static final int FLUSH_THREADS_MAX = 8;
 
-    /** A log's latest record. Its earlier segments were flushed before they were closed. */
+    /**
+     * The segment and the outcome of a log's latest record. A checkpoint needs to flush only this segment, because the
+     * log flushed its earlier segments when it closed them.
+     */
     private record Latest(SegmentWriter segment, CompletableFuture<Void> durable) {}
 
     /** Where the work runs. No executor may interrupt a task, because that closes the file that it is using. */
@@ -103,7 +117,10 @@ public final class RedoLog implements AutoCloseable {
     private final AtomicBoolean commitScheduled = new AtomicBoolean();
     private final AtomicBoolean checkpointScheduled = new AtomicBoolean();
 
-    /** Invariant: it has every log with a record that is queued, or that a replay might apply. */
+    /**
+     * The latest record of each log, by the log's name. Invariant: a log is in this map while one of its records is
+     * queued, or could be applied by a replay.
+     */
     private final Map<String, Latest> logs = new ConcurrentHashMap<>();
 
     /** Set by any I/O error, until a checkpoint succeeds. */
@@ -280,8 +297,11 @@ public final class RedoLog implements AutoCloseable {
         }
 
         /**
-         * Flushes the log's frames in its segments, and durably cancels its records. This must precede anything that can
-         * change those frames, because a replay would restore them. Blocks.
+         * Flushes the log's frames to its segment, and then durably cancels its records in the redo log. Blocks.
+         *
+         * <p>Call this before anything that can change those frames. Suppose that a follower appends entry 7 through
+         * the redo log, truncates it for a new leader, and fsyncs a different entry 7 in its segment. Without a
+         * barrier, the replay after a crash would overwrite the new entry with the old one.
          */
         public void barrier() throws IOException {
             Latest latest = logs.get(log);
@@ -297,7 +317,9 @@ public final class RedoLog implements AutoCloseable {
                 writeBarrier(() -> true);
                 logs.remove(log);
             } catch (IOException | CompletionException e) {
-                checkpointAfter(e); // It deletes the records instead.
+                // The barrier could not be written. A checkpoint has the same effect, because it deletes the files with
+                // this log's records.
+                checkpointAfter(e);
                 if (logs.containsKey(log)) {
                     throw new IOException("cannot checkpoint the redo log after " + e.getMessage(), e);
                 }
@@ -312,7 +334,11 @@ public final class RedoLog implements AutoCloseable {
         }
     }
 
-    /** Records where a barrier ends. If that part is lost, a replay skips the records that it may have cancelled. */
+    /**
+     * Stages the position after the barrier for the replica table. If damage later cuts the barrier off, the remaining
+     * files look intact. The replay then sees that they end before this position, and skips the records that the
+     * barrier may have cancelled.
+     */
     private boolean stageBarrierPosition() {
         LowerBound end = Objects.requireNonNull(current).end();
         names.forEach(name -> table.row(RowKind.REDO_BARRIER, name).stageRaise(end));
@@ -353,7 +379,9 @@ public final class RedoLog implements AutoCloseable {
     private void awaitCommit(CompletableFuture<Void> durable) {
         while (!durable.isDone()) {
             commitGroup();
-            TaskBatch.flush(); // The other logs of that group must not wait for this one's next fsync.
+            // Notify the other logs of that group now. Otherwise their notifications would be held until this thread
+            // has finished its task, which includes more fsyncs.
+            TaskBatch.flush();
         }
     }
 
@@ -398,7 +426,8 @@ public final class RedoLog implements AutoCloseable {
             throw new ClosedChannelException();
         }
         if (current == null) {
-            // File numbers start again, so older files would be replayed over newer records.
+            // File numbers start at 1 in each run. If file 5 of the previous run still existed, a replay would apply it
+            // after the new file 1, and overwrite newer entries.
             Invariant.check(lastFileNumber > 0 || !RedoReplay.isPending(directory), "the redo log was not replayed");
             String name = RedoFile.nameOf(++lastFileNumber, salts.getAsLong());
             names.add(name);
@@ -414,7 +443,10 @@ public final class RedoLog implements AutoCloseable {
         }
     }
 
-    /** Overwriting a file changes none of its metadata, which halves the cost of an fsync. */
+    /**
+     * Returns a file with this name, and reuses the spare file if there is one. Overwriting a file allocates no blocks
+     * and does not change its size, which halves the cost of an fsync.
+     */
     private StorageFile create(String name) throws IOException {
         if (!hasSpare) {
             return directory.create(name);
@@ -424,7 +456,11 @@ public final class RedoLog implements AutoCloseable {
         return directory.open(name);
     }
 
-    /** On a full disk, hundreds of replicas try to reopen, and must not keep all log threads waiting for checkpoints. */
+    /**
+     * Runs a checkpoint in place of a barrier that has failed, unless one has recently failed on a full disk. Hundreds
+     * of replicas may then be trying to reopen, and each needs a barrier. If each ran its own checkpoint, all log
+     * threads would be busy with checkpoints that cannot succeed.
+     */
     private synchronized void checkpointAfter(Exception failure) {
         long startNanos = threads.clockNanos().getAsLong();
         if (!failing || startNanos >= retryNanos || !OutOfSpace.isCauseOf(failure)) {
@@ -445,7 +481,8 @@ public final class RedoLog implements AutoCloseable {
         try {
             obsolete = sealFiles();
             obsoleteBytes = fileBytes.get();
-            // An idle or failing redo log gives all its space back.
+            // Keep the file for reuse only in normal operation. If the redo log is idle, oversized, failing or closed,
+            // release all of its disk space.
             keepsSpare = obsolete.size() == 1 && obsoleteBytes < bytesMax / 8 * 5 && !failing && !closed;
 
             hasSpare &= keepsSpare;
@@ -493,7 +530,11 @@ public final class RedoLog implements AutoCloseable {
         }
     }
 
-    /** A failed fsync cannot be repeated, so the records of that segment are written to it again. */
+    /**
+     * Flushes the latest segment of every log. If an fsync fails, repeating it is not enough: the kernel may have
+     * marked the pages as clean, so that a second fsync succeeds without writing them. The records of that log are
+     * therefore replayed into its segment.
+     */
     private void flushSegments() throws IOException {
         NavigableMap<String, IOException> failed = new ConcurrentSkipListMap<>();
         List<CompletableFuture<Void>> flushes = new ArrayList<>();
@@ -512,7 +553,9 @@ public final class RedoLog implements AutoCloseable {
                     "Cannot flush the replica {}; restoring it and any others from the redo log: {}",
                     failed.firstKey(),
                     failed.firstEntry().getValue().getMessage());
-            // The new file may have a barrier. No further one can follow, because it would wait for this checkpoint.
+            // Include the file that was started during this checkpoint. A log may have written a barrier there and
+            // truncated its segment, and a replay without that barrier would undo the truncation. A failed log cannot
+            // write another barrier meanwhile: its flush fails first, and it then waits for this checkpoint.
             List<String> files = new ArrayList<>(sealFiles());
             files.retainAll(directory.list()); // An earlier checkpoint may have failed after deleting some.
             new RedoReplay(replicas, table, failed::containsKey).replay(directory, files, (problem, oneGroup) -> {
@@ -564,7 +607,7 @@ public final class RedoLog implements AutoCloseable {
         return policy;
     }
 
-    /** Leaves the directory empty, unless the disk has failed. */
+    /** Stops the threads and runs a last checkpoint, which leaves the directory empty unless the disk has failed. */
     @Override
     public void close() {
         writeLock.lock();

@@ -26,14 +26,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The replay of a redo log into the segments after a crash. It can itself be interrupted and repeated.
+ * The replay of a redo log into the segments after a crash. It can itself be interrupted and repeated. It reads the
+ * files twice: first to count the barriers, and then to apply the records that no later barrier cancels.
  *
- * <p>A corrupt group does not say which logs had records in it, so all logs get a {@link LossMark}. The other groups
- * are still replayed. Each barrier is in two groups. Records before a gap that may hold both are skipped, because they
- * may have been cancelled.
+ * <p>If a group is corrupt, it is unknown which logs had records in it, so all logs get a {@link LossMark}. The other
+ * groups are still replayed. Each barrier is written in two groups, so the loss of one group cannot hide it. A wider
+ * gap could hide both copies. All records before such a gap are skipped, because applying a cancelled record would
+ * restore truncated entries.
  *
- * <p>A redo log that has lost its end, or whole files, looks intact. The affected logs then end before their rows in
- * the {@link ReplicaTable}, which they detect when they open. The table also shows whether the lost part had a barrier.
+ * <p>A redo log that has lost its end, or whole files, looks intact. The {@link ReplicaTable} covers this case. It
+ * records how far each log had been written, so a log detects the loss when it opens. It also records the position of
+ * the last barrier, so the replay can see whether the lost part had one.
  */
 public final class RedoReplay {
     private static final Logger LOG = LoggerFactory.getLogger(RedoReplay.class);
@@ -106,7 +109,9 @@ public final class RedoReplay {
 
     static void run(Storage directory, Logs logs, ReplicaTable table) throws IOException {
         directory.delete(RedoFile.SPARE);
-        directory.syncDirectory(); // A power failure must not bring back a file that a killed process deleted.
+        // The previous process may have been killed after it deleted a file, but before it fsynced the directory. A
+        // power failure could then bring that file back, and its old records would be replayed.
+        directory.syncDirectory();
         List<String> names = RedoFile.names(directory);
         if (!names.isEmpty()) {
             LOG.info("Replaying the redo log in {} after an unclean shutdown", directory);
@@ -201,7 +206,8 @@ public final class RedoReplay {
                 target = new Target(record.salt(), openSegment(record));
                 targets.put(record.log(), target);
             }
-            // Bytes that look right are written too. After a failed fsync, they may be only in the page cache.
+            // Write the bytes without checking whether the segment already has them. After a failed fsync, a read can
+            // return them from the page cache although they never reached the disk.
             if (target.file() != null) {
                 target.file().write(ByteBuffer.wrap(record.parts().get(0).array()), record.position());
             }

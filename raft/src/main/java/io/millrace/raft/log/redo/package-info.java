@@ -13,6 +13,11 @@
  * record   int16 name length, name of the log, int64 first index and int64 salt of the segment,
  *          int64 position in the segment, int32 length, bytes
  * </pre>
+ *
+ * <p>Terms: a <i>log</i> is the Raft log of one replica, and a <i>frame</i> is one of its entries as stored in a
+ * segment. A <i>record</i> is the copy of one append, not a client's record. A <i>group</i> is the records that share
+ * one fsync, not a Raft group. A <i>barrier</i> is a record that makes the replay skip all earlier records of its log.
+ * A <i>salt</i> is a random number that distinguishes a file's content from bytes left by an earlier file.
  */
 @NullMarked
 package io.millrace.raft.log.redo;

@@ -33,7 +33,10 @@ public final class DiskOperations {
         long slowSequence;
     }
 
-    /** An operation of one second reaches this age, although the periodic observations miss its start and its end. */
+    /**
+     * The observed age from which an operation counts as slow. The aim is to count those of a second or more. The
+     * monitor samples every 200 ms, so it can miss that much at both the start and the end of an operation.
+     */
     private static final long SLOW_AGE_MILLIS = 600;
 
     private final AtomicLong slowOperations = new AtomicLong();

@@ -37,7 +37,10 @@ public final class AkkaMembers {
     private final Cluster cluster;
     private final Map<Incarnation, Member> others = new LinkedHashMap<>();
 
-    /** Akka downs by address, so a repeated command could hit the broker's next run. */
+    /**
+     * The members that this broker has already downed. Akka's command names only an address. If it were repeated after
+     * the downed broker has restarted and joined at the same address, it would down the new member.
+     */
     private final Set<Incarnation> downed = new HashSet<>();
 
     /** The members that have downed this one. */
@@ -84,7 +87,10 @@ public final class AkkaMembers {
         return List.copyOf(others.keySet());
     }
 
-    /** A member without the roles is not a broker. It matches no live peer, so it is downed like a silent one. */
+    /**
+     * Reads a member's ids from its roles. A member without these roles is not a broker. It gets the broker id -1,
+     * which matches no live peer, so the rules down it as unreachable.
+     */
     private static Incarnation incarnationOf(Member member) {
         long bootId = member.getRoles().stream()
                 .filter(role -> role.matches(BOOT_ROLE + "[0-9a-f]{16}"))
@@ -141,8 +147,11 @@ public final class AkkaMembers {
     }
 
     /**
-     * Applies a plan. A broker of release 2.0.0 that receives gossip in which it is Down restarts. Akka does not gossip to
-     * members that it cannot reach itself, so nothing is downed until it has recorded that for all of them.
+     * Reports the plan's unreachable members to Akka's failure detector, and downs members once that has taken effect.
+     *
+     * <p>The order matters. Akka gossips to every member that it considers reachable, so a member that is downed too
+     * early would learn of it. A broker of release 2.0.0 then restarts, although its partitions may need it. No member
+     * is therefore downed until Akka on this broker has marked all of the members to down as unreachable.
      */
     void apply(MembershipRules.Plan plan) {
         Set<Incarnation> unreachable = new HashSet<>(plan.unreachable());
@@ -161,7 +170,10 @@ public final class AkkaMembers {
         }
     }
 
-    /** Akka's public API reports only what any member has observed. */
+    /**
+     * Returns whether Akka on this broker considers a member reachable. This needs Akka's internals, because the public
+     * API reports a member as unreachable as soon as any other member finds it so.
+     */
     private Reachability.ReachabilityStatus ownObservationOf(Member member) {
         return cluster.readView().reachability().status(cluster.selfUniqueAddress(), member.uniqueAddress());
     }

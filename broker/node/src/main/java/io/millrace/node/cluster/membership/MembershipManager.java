@@ -233,7 +233,10 @@ public final class MembershipManager {
                 isShuttingDown() ? MemberState.Restart.IMMINENT : rules.restart());
     }
 
-    /** Only a detached broker reads the result, so the partitions are not scanned while there is none. */
+    /**
+     * Computes {@link MemberState#settled}, from which a detached broker learns that it is safe to restart. The check
+     * scans all partitions, so it is skipped, with the result false, while no broker is detached.
+     */
     private boolean isSettled(Map<Integer, PeerRoute> routes, long nowMillis) {
         if (nowMillis >= nextSyncCheckMillis) {
             nextSyncCheckMillis = nowMillis + SYNC_CHECK_MILLIS;

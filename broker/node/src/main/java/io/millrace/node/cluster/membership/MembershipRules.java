@@ -30,7 +30,11 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  */
 final class MembershipRules {
-    /** Links return one by one after a network fault, so a majority must last this long before it judges the rest. */
+    /**
+     * How long this broker must have reached a majority of the metadata voters before it proposes a change. After a
+     * network fault, links return one by one. Without the wait, the first brokers to reconnect would down those that
+     * are about to follow.
+     */
     private static final long MAJORITY_MILLIS = 500;
 
     /** How long the controller may be silent while no request waits for it. */
@@ -39,13 +43,22 @@ final class MembershipRules {
     /** How long Akka may take for a join, or to start the controller, before the rules work around it. */
     private static final long STUCK_MILLIS = 20_000;
 
-    /** The time for a join while a broker or link is down, when partitions may need this broker for their majority. */
+    /**
+     * How long a join may take while a broker or link is down. A joining broker hosts no replicas, and partitions may
+     * now need it for their majority, so it soon gives up and serves detached.
+     */
     private static final long URGENT_JOIN_MILLIS = 5_000;
 
-    /** Each join restarts Akka's convergence, so brokers that rejoin together get this much more time per broker. */
+    /**
+     * The extra time for a rejoin, for each registered broker. Akka admits members only when all have seen the same
+     * state, and each join changes that state, so brokers that rejoin together delay each other.
+     */
     private static final long REJOIN_MILLIS_PER_BROKER = 500;
 
-    /** How long a silent broker is waited for if only unregistered ones wait, which have no partitions and no clients. */
+    /**
+     * How long a silent member may block a broker that starts for the first time. Such a broker has no partitions and
+     * no clients yet, so the wait costs no availability.
+     */
     private static final long FIRST_START_MILLIS = 15_000;
 
     /**
@@ -254,7 +267,12 @@ final class MembershipRules {
         return decisions.seedBootId() == self.bootId && upGeneration < decisions.generation();
     }
 
-    /** A sponsor that fails may not have gossiped the join, and the other members then ignore this broker forever. */
+    /**
+     * Returns whether this broker should give up its join and detach, because it takes too long or the sponsor is lost.
+     *
+     * <p>Suppose that the sponsor accepts the join, and crashes before it has gossiped it. This broker then considers
+     * itself joining, but the other members have never heard of it and ignore its gossip. Waiting would not help.
+     */
     private boolean hasJoinFailed(Observation seen, Phase phase) {
         boolean sponsorMayReturn =
                 sponsor != null && mayBePaused(seen, sponsor.brokerId) && !downedBootIds.contains(sponsor.bootId);
@@ -270,7 +288,9 @@ final class MembershipRules {
         }
         boolean urgent = !(areAllAlive(seen) && seen.live.stream().allMatch(LiveBroker::direct));
         if (rejoinPolicy == RejoinPolicy.AFTER_JOINING) {
-            // The brokers that restart with this one look like a fault, but a detachment would now be final.
+            // This broker has restarted in order to rejoin, perhaps with its whole rack. Those brokers are missing now,
+            // which looks like a fault and would select the short limit. But if this broker detaches again, it will not
+            // restart a second time. The short limit therefore applies only if a Raft group needs it.
             return hasHeld(
                             Condition.JOINING,
                             joining,
@@ -288,7 +308,11 @@ final class MembershipRules {
         return needed;
     }
 
-    /** Akka never converges while one member has quarantined another. */
+    /**
+     * Returns whether a quarantine between this broker and a live member has lasted for the grace period. Akka drops
+     * all messages between such members, and can complete no membership change until one is gone. This broker therefore
+     * detaches.
+     */
     private boolean isQuarantining(Observation seen) {
         return hasHeld(
                 Condition.QUARANTINE,
@@ -311,8 +335,15 @@ final class MembershipRules {
     }
 
     /**
-     * All detached brokers derive the same set, and its members give notice. Safety does not depend on that agreement:
-     * a notice lasts one peer timeout, so of any two brokers that stop, at least one has counted the other as gone.
+     * Returns whether this detached broker should restart now, in order to rejoin.
+     *
+     * <p>Suppose that two detached brokers share a partition with three replicas. Either can restart alone, but
+     * together they would take its majority. All detached brokers therefore compute the set that may restart together,
+     * and its members announce {@code IMMINENT} in their heartbeats.
+     *
+     * <p>Their views can differ, so both might still select themselves. Each therefore waits one peer timeout after its
+     * announcement, and checks again without the brokers that have announced or are absent. By then, at least one of
+     * the two has seen the other's announcement or has lost its link to it, and cancels its restart.
      */
     private boolean mayRestart(Observation seen, boolean hasMajority) {
         boolean wanted = isDetached()
@@ -371,12 +402,17 @@ final class MembershipRules {
     }
 
     /**
-     * Returns the wait for a member whose broker is alive: it has detached itself, or a restart has replaced it. Akka can
-     * also learn of a new run first. The run that seems alive is then the old one, until the peer timeout.
+     * Returns how long to wait before downing a member although a broker with its id is alive, or empty if none is.
+     *
+     * <p>Usually that broker has detached, or has restarted and left its old member behind, so there is no need to
+     * wait. But after a quick restart, Akka can learn of the new run while the peer connections still report the old
+     * one. The member that looks obsolete is then the new one. If the live run has joined a cluster, this method
+     * therefore waits one peer timeout, after which an old run is no longer reported.
      */
     private Optional<Long> replacedAfterMillis(Observation seen, Incarnation member) {
         if (member.bootId == decisions.seedBootId() && find(member).isPresent()) {
-            // A seed is detached until it has started its generation, and its next heartbeat may be late.
+            // The seed announces itself as detached until it has started its generation. The heartbeat that corrects
+            // this may be late, and downing the seed at once would remove a healthy member.
             return Optional.of(patienceMillis(seen, self, false));
         }
         return Optional.ofNullable(liveById.get(member.brokerId))
@@ -387,28 +423,38 @@ final class MembershipRules {
                         : 2 * graceMillis);
     }
 
-    /** Every change of Akka's membership waits for all members, so every silent member blocks it. */
+    /**
+     * Returns how long a member may be unreachable before it is downed. Akka completes a join, a leave or a move of the
+     * controller only when all members have seen it, so any unreachable member blocks it. The time is short if a broker
+     * waits for such a change, and long otherwise.
+     */
     private long downAfterMillis(Observation seen, boolean mayBePaused) {
         boolean hasController = !controllers(seen).isEmpty();
         long idleMillis = hasController ? GONE_MILLIS : Math.max(graceMillis, IDLE_CONTROLLER_MILLIS);
         return seen.live.stream()
                 .filter(broker -> (belongs(broker) && broker.state.phase() != Phase.UP)
                         || (!hasController && broker.state.needsController()))
-                // A broker that is Up has a request for the controller, and a failover does not wait for a pause to
-                // end.
+                // A broker that is Up gets here only if it needs the controller. Unlike a join or a leave, that gives
+                // no extra time to a member that may only be paused.
                 .mapToLong(broker -> patienceMillis(seen, broker.id, mayBePaused && broker.state.phase() != Phase.UP))
                 .min()
                 .orElse(idleMillis);
     }
 
-    /** Returns how long a broker waits for a silent one. A first start can starve a small machine of CPU time. */
+    /**
+     * Returns how long a broker waits for a silent one. An unregistered broker waits longest: when a new cluster starts
+     * on one small machine, healthy brokers can be silent for seconds because they lack CPU time.
+     */
     private long patienceMillis(Observation seen, Incarnation waiting, boolean toleratesPause) {
         return seen.metadata.registered.contains(waiting.brokerId)
                 ? Math.max(graceMillis, toleratesPause ? PAUSE_MILLIS : 0)
                 : Math.max(graceMillis, FIRST_START_MILLIS);
     }
 
-    /** Avoids the seed of the failed generation, and prefers a broker that has joined nothing yet. */
+    /**
+     * Proposes a new Akka cluster if the current one has no live member, or has not had exactly one controller for too
+     * long. As its seed, it avoids the seed of the failed generation, and prefers a broker that has not joined yet.
+     */
     private Optional<MetadataCommand.MemberChange> proposeGeneration(Observation seen, boolean hasMajority) {
         boolean seedIsStarting = !downedBootIds.contains(decisions.seedBootId())
                 && seen.live.stream()

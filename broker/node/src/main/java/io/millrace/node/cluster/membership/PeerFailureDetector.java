@@ -12,7 +12,11 @@ import org.jspecify.annotations.Nullable;
  * concludes from the peer connections. Thread-safe.
  */
 public final class PeerFailureDetector implements FailureDetector {
-    /** Akka 2.8 does not give a detector its address. Its registry calls the right one on the reporting thread. */
+    /**
+     * The value that {@link #report} passes to a detector. Akka 2.8 does not give a detector the address of its member,
+     * so the detector cannot look the value up. Instead, {@code report} sends a heartbeat for that address, and Akka's
+     * registry calls the right detector on the same thread. For Akka's own heartbeats, the value is null.
+     */
     private static final ThreadLocal<@Nullable Boolean> REPORT = new ThreadLocal<>();
 
     private volatile boolean available = true;

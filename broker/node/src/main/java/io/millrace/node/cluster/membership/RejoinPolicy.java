@@ -5,6 +5,10 @@ public enum RejoinPolicy {
     /** The owner does not restart the broker. */
     NEVER,
     ALWAYS,
-    /** The previous run ended in order to rejoin. If this one cannot join, another restart would not help either. */
+    /**
+     * The broker may restart only if it has been a member during this run. This applies after a restart in order to
+     * rejoin. If the join fails again, for example because the cluster port is blocked, further restarts would not
+     * help.
+     */
     AFTER_JOINING
 }

@@ -32,13 +32,15 @@ public final class RestartPlanner {
             return Set.of();
         }
         Set<Integer> chosen = new HashSet<>(candidates);
-        // The brokers that cannot stop at all are removed first, so that they do not displace others.
+        // First remove the members of groups that can spare no broker. Otherwise the next pass could keep such a broker
+        // in place of one that is able to restart.
         forEachGroup(metadata, (members, spare) -> {
             if (count(members, absent) >= spare) {
                 members.forEach(chosen::remove);
             }
         });
-        // The brokers of one rack share the fewest groups, so this order keeps a whole rack.
+        // If a group has more candidates than it can spare, keep the first ones by rack. Replicas are spread over
+        // racks, so the brokers of one rack rarely share a group, and can usually all restart together.
         Comparator<Integer> order = Comparator.comparing((Integer id) ->
                         metadata.broker(id).flatMap(BrokerRegistration::rack).orElse(""))
                 .thenComparing(Comparator.naturalOrder());
@@ -69,7 +71,11 @@ public final class RestartPlanner {
         }
     }
 
-    /** During a change, any mix of the old and new members may be the voters. */
+    /**
+     * Passes one group to the action. During a reassignment, the metadata does not show which of the old and new
+     * members are voters at the moment. All of them therefore count as members, and the smaller of the two sets
+     * determines how many the group can spare.
+     */
     private static void visit(
             Collection<Integer> current,
             Collection<Integer> target,
@@ -96,7 +102,8 @@ public final class RestartPlanner {
     }
 
     /**
-     * Returns how many members of a partition lag only because their broker is down, which a plan already allows for.
+     * Returns how many replicas of a partition are on brokers that are down. Their lag need not prevent a restart,
+     * because {@link #restartable} already counts these brokers as absent.
      */
     public static long membersDown(ClusterMetadata metadata, ReplicaId replica, IntPredicate isAlive) {
         int partition = replica.partition();

@@ -33,10 +33,13 @@ public final class ProgressMonitor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ProgressMonitor.class);
     private static final Duration STEP_INTERVAL = Duration.ofMillis(200);
 
-    /** An idle disk gets this many small fsyncs within the timeout. */
+    /** The number of small test fsyncs per stall timeout. They reveal a hung disk even if the broker is idle. */
     private static final int PROBES_PER_TIMEOUT = 5;
 
-    /** A task waits for seconds while thousands of replicas start, so the dispatcher gets this many timeouts. */
+    /**
+     * The number of stall timeouts after which the dispatcher counts as stalled. It gets more time than the disk,
+     * because tasks wait for seconds on a healthy broker that starts thousands of replicas.
+     */
     private static final int DISPATCHER_TIMEOUTS = 3;
 
     /** The parts of the broker that the monitor observes. */
@@ -82,7 +85,10 @@ public final class ProgressMonitor implements AutoCloseable {
         var unusedToo = threads.scheduleWithFixedDelay(this::step, 0, STEP_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
     }
 
-    /** Also watches the dispatcher and the metadata from now on. Both are slow while a broker starts. */
+    /**
+     * Starts to watch the dispatcher and the metadata too. Both are slow while a broker starts, so watching them
+     * earlier could make a healthy broker withdraw.
+     */
     public void onReady(Executor defaultDispatcher) {
         dispatcher = defaultDispatcher;
     }
@@ -195,7 +201,10 @@ public final class ProgressMonitor implements AutoCloseable {
         }
     }
 
-    /** Does not interrupt the probe, because that would close the file that locks the data directory. */
+    /**
+     * Stops the monitor without interrupting its threads. The disk probe uses the file that locks the data directory.
+     * An interrupt would close that file's channel, and so release the lock.
+     */
     @Override
     public void close() {
         threads.shutdown();

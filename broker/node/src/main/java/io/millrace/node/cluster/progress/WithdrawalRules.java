@@ -19,9 +19,17 @@ import java.util.stream.Collectors;
  *
  * <p>The others can take over if the healthy ones are a majority of the metadata voters and at least half of all
  * brokers. A fault that affects most brokers therefore makes none withdraw.
+ *
+ * <p>A broker with a hung disk still sends heartbeats, so the others would leave its leaderships and the controller
+ * with it. To <i>withdraw</i> means that it announces the problem and stops serving clients. The others then treat it
+ * as unreachable, and fail over as in a network partition.
  */
 final class WithdrawalRules {
-    /** Each withdrawal doubles the time to return, up to this many timeouts, so that a failing disk does not flap. */
+    /**
+     * The longest probation, in stall timeouts. The probation is the time for which a withdrawn broker must make
+     * progress before it returns. It doubles with each repeated withdrawal, so that a disk that hangs again and again
+     * does not cause a failover each time.
+     */
     private static final int PROBATION_TIMEOUTS_MAX = 12;
 
     private static final long PROBATION_RESET_MILLIS = 600_000;
@@ -82,7 +90,9 @@ final class WithdrawalRules {
             withdrawnMillis = nowMillis;
             catchingUp = true;
         } else if (stalled && nowMillis - neededMillis >= timeoutMillis / 3) {
-            // The wait covers a pause of all disks that does not end everywhere at the same moment.
+            // The others must have been healthy for a while. Suppose that shared storage pauses the disks of all
+            // brokers, and this one resumes a moment after the others. Without the wait, it would withdraw just before
+            // its disk returns.
             withdraw(nowMillis);
         } else if (behind && (status == Status.STALE || nowMillis - advancingMillis >= timeoutMillis)) {
             status = Status.STALE;

@@ -28,7 +28,8 @@ public record TieringPolicy(
     private static final int OBJECT_BYTES_MAX = 16 << 20;
 
     /**
-     * Returns the policy for a disk that is nearly full, where waiting records keep their segment from being deleted.
+     * Returns a policy that uploads without waiting for a full object. It is used on a nearly full disk, because a
+     * segment can be deleted only after all of its records have been uploaded.
      */
     public TieringPolicy withoutUploadInterval() {
         return new TieringPolicy(log, localRetention, 0, segmentBytes, paused, restored);
@@ -57,7 +58,8 @@ public record TieringPolicy(
                 .max()
                 .orElse(-1);
         Retention limits = needsSpace ? new Retention(localRetention.maxAgeMillis(), 0) : localRetention;
-        // The remote log has these records, so a timestamp in the future need not keep them here.
+        // A timestamp far in the future would keep its segment on the disk until that time. Treat such a segment as
+        // old. That loses nothing, because only uploaded segments are deleted.
         List<SegmentSummary> dated = segments.stream()
                 .map(it -> FutureTimestamps.isFarAhead(it.maxTimestamp(), nowMillis) ? it.withMaxTimestamp(0) : it)
                 .toList();

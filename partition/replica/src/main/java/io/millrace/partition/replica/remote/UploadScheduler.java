@@ -53,7 +53,10 @@ public final class UploadScheduler {
             return bytes;
         }
 
-        /** Omits a partly uploaded segment, because retention would delete too much if it counted bytes twice. */
+        /**
+         * Returns the size of the stable segments that have no uploaded records. Retention adds it to the remote size.
+         * A partly uploaded segment is omitted, because counting its bytes twice would make retention delete too much.
+         */
         private long localOnlyBytes() {
             return segments.stream()
                     .filter(segment -> segment.baseOffset() >= pendingOffset()
@@ -68,7 +71,10 @@ public final class UploadScheduler {
     private record Arrival(long endOffset, long monotonicMillis) {}
 
     private final long term;
-    /** The records below this offset are of unknown age, so they do not wait for the interval. */
+    /**
+     * The last stable offset when this leader took over. It is unknown how long the records before it have waited under
+     * earlier leaders, so they are uploaded at once.
+     */
     private final long inheritedEndOffset;
 
     private final ArrayDeque<Arrival> arrivals = new ArrayDeque<>();
@@ -167,7 +173,10 @@ public final class UploadScheduler {
         COMPLETE
     }
 
-    /** Ends a round. One that has failed may have left orphans. A failed deletion does not delay uploads. */
+    /**
+     * Ends a round. A failed round may have left objects that no manifest refers to, so it brings the next sweep
+     * forward. The next round backs off only if the upload has failed, not if a deletion has.
+     */
     public void onFinished(Outcome outcome, long monotonicMillis) {
         if (outcome != Outcome.COMPLETE) {
             long delayMillis = outcome == Outcome.PARTLY_SWEPT ? SWEEP_PAUSE_MILLIS : FIRST_SWEEP_MILLIS;
