@@ -3,7 +3,8 @@
  *
  * <p>Start reading at {@code SegmentedLog}. It uses no actors, and knows about payloads only what an
  * {@code OffsetReader} reports. The subpackages hold the file abstraction ({@code storage}), the file formats
- * ({@code segment}) and the non-blocking read path ({@code cache}).
+ * ({@code segment}) and the non-blocking read path ({@code cache}). All logs of a broker share the redo log
+ * ({@code redo}), which combines their small writes into one fsync, and the replica table ({@code table}).
  *
  * <h2>Files</h2>
  *
@@ -48,7 +49,7 @@
  *   <tr><td>24</td><td>durable: the last entry known to be on disk when this frame was written, int64</td></tr>
  *   <tr><td>32</td><td>next offset after this entry, int64</td></tr>
  *   <tr><td>40</td><td>type, int8: 1 no-op, 2 data, 3 configuration, 4 prefix truncation, 5 digest,
- *       6 time, 0 mark</td></tr>
+ *       6 time, 7 manifest, 8 seal, 9 eviction, 0 mark; see {@code EntryType}</td></tr>
  *   <tr><td>41</td><td>payload</td></tr>
  * </table>
  *
@@ -70,15 +71,22 @@
  * <p>Opening scans the newest segment from the end of its index. It scans an older segment only if that segment's
  * index is unusable. Every read verifies the frames that it returns.
  *
+ * <h2>The replica table</h2>
+ *
+ * <p>A log that has lost its last frames or its newest segment looks like a valid shorter log. The broker's file
+ * {@code replica-table} therefore records the term and index of each log's last durable entry. If a log ends before
+ * that entry when it opens, {@code LogBound} puts a {@code LossMark}, an empty file, in its directory. The member then
+ * normally has no vote until it has caught up from a leader.
+ *
  * <h2>Guarantees</h2>
  *
  * <ul>
  *   <li>An fsynced entry survives any crash unchanged until it is truncated. Otherwise, opening the log or reading the
  *       entry throws {@code LogCorruptedException}.
- *   <li>The one exception is corruption of the last fsync before a crash, if no mark follows it or the crash lost the
- *       mark. That looks like a torn write. Nothing written before the fsync returned could reveal it, and a second
- *       fsync would double the cost of every write. One replica of the majority loses the entry only if a crash and a
- *       bad sector coincide.
+ *   <li>The exception is a lost end of the log. This includes corruption of the last fsync before a crash if no mark
+ *       follows it, which looks like a torn write. The log opens without those entries, and only the replica table
+ *       reveals the loss. The table is fsynced once per second, so it can miss damage to the last second of writes
+ *       before a power failure.
  *   <li>A truncated entry never reappears: the file is truncated and fsynced before {@code truncateFrom} returns. The
  *       same holds for truncation during recovery.
  *   <li>After opening, the whole log is durable. Frames that are not proven durable are rewritten and fsynced.
