@@ -36,7 +36,7 @@ import java.util.function.LongPredicate;
  * The part of a replica that advances the log start offset, for retention and for DeleteRecords (decision 014).
  *
  * <p>The leader replicates each new offset as an entry. When the entry is committed, the records before that offset are
- * no longer readable. Each replica then deletes the segments that hold only such records. Retention never passes
+ * no longer readable. Each replica then deletes the segments that hold only such records. The leader's retention never passes
  * the last stable offset, so a transaction loses no records while it is open. As in Kafka, DeleteRecords can.
  */
 final class RetentionEnforcer {

@@ -154,7 +154,7 @@ public record ShareSettings(
             null,
             FLAG,
             "false",
-            "With false, the waiting lower levels together get a tenth of the deliveries. With true, they get none.");
+            "With false, one delivery in ten goes to a lower priority while urgent messages wait. With true, none does.");
     private static final Setting<String> FAIRNESS = define(
             FAIRNESS_KEY,
             null,
