@@ -9,8 +9,10 @@ import java.lang.ref.WeakReference;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -46,6 +48,8 @@ public final class FetchSession {
     private int charged;
 
     private boolean hasLongName;
+
+    private @Nullable Key firstCapped;
 
     // What the routes were derived from. An unused session must not keep old metadata in memory.
     private WeakReference<ClusterMetadata> metadata = new WeakReference<>(ClusterMetadata.EMPTY);
@@ -95,6 +99,33 @@ public final class FetchSession {
                 partitions.put(partition.key, partition);
             }
         }
+    }
+
+    /**
+     * Returns the first partition that has records which the latest response left out, if the broker's size limit for
+     * that response was lower than the client's. Otherwise returns null.
+     */
+    public synchronized @Nullable Key firstCapped() {
+        return firstCapped;
+    }
+
+    synchronized void setFirstCapped(@Nullable Key key) {
+        firstCapped = key;
+    }
+
+    /** Sorts the partitions by key, and rotates them so that this one is first. Does nothing if it is absent. */
+    public synchronized void startAt(Key first) {
+        if (partitions.containsKey(first)) {
+            var sorted = new TreeMap<>(partitions);
+            partitions.clear();
+            partitions.putAll(sorted.tailMap(first));
+            partitions.putAll(sorted.headMap(first));
+        }
+    }
+
+    /** Returns the partitions in their current order. */
+    public synchronized List<Key> keys() {
+        return List.copyOf(partitions.keySet());
     }
 
     public synchronized int size() {

@@ -61,11 +61,20 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
     /** The broker's side of a fetch. */
     record Backend(OptionalInt broker, int partitionBytesMax, ExceptionMapper errors, Executor executor) {}
 
-    /** The partitions, and a function that sets the routes of some and returns the errors of the rest. */
-    record Partitions(FetchSession session, Function<List<CachedPartition>, Map<CachedPartition, ApiError>> router) {}
+    /**
+     * The partitions of a fetch.
+     *
+     * @param requestedBytes the client's limit for all of them, before the broker has lowered it
+     * @param router sets the routes of some partitions, and returns the errors of the rest
+     */
+    record Partitions(
+            FetchSession session,
+            int requestedBytes,
+            Function<List<CachedPartition>, Map<CachedPartition, ApiError>> router) {}
 
     private final Backend backend;
     private final FetchSession session;
+    private final int requestedBytes;
     private final Function<List<CachedPartition>, Map<CachedPartition, ApiError>> router;
     /** The routes of the partitions that are read. Callbacks use them without the session's lock. */
     private final Map<PartitionKey, CachedPartition.Route> routes = new ConcurrentHashMap<>();
@@ -88,6 +97,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
             long deadlineMillis) {
         this.backend = backend;
         this.session = partitions.session();
+        this.requestedBytes = partitions.requestedBytes();
         this.router = partitions.router();
         this.executor = Tenant.current().on(backend.executor());
         this.mode = mode;
@@ -104,12 +114,12 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
     }
 
     private CompletionStage<LeaderReadApi.Fetched> attempt(ReadLimits limits) {
-        long wanted = 0;
+        long wanted;
         synchronized (session) {
             for (CachedPartition partition : session.partitions()) {
                 partition.isRead = false;
-                wanted += Math.max(1, Math.min(partition.maxBytes, backend.partitionBytesMax()));
             }
+            wanted = wantedBytes();
         }
         Attempt attempt = new Attempt(
                 limits,
@@ -118,6 +128,19 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                         limits.allowsRecords() ? context.oversizedBatchBytes.get() : 0));
         attempt.advance();
         return attempt.result;
+    }
+
+    /** Returns the sum of the partitions' limits. The caller must hold the session's lock. */
+    private long wantedBytes() {
+        long wanted = 0;
+        for (CachedPartition partition : session.partitions()) {
+            wanted += bytesMax(partition);
+        }
+        return wanted;
+    }
+
+    private int bytesMax(CachedPartition partition) {
+        return Math.max(1, Math.min(partition.maxBytes, backend.partitionBytesMax()));
     }
 
     /** One attempt. {@link MultiPartitionFetch} calls it under its own lock. Those calls must not lock the session. */
@@ -423,6 +446,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
             List<MultiPartitionFetch.Outcome> outcomes, Map<CachedPartition, Integer> indexes, int budget) {
         List<LeaderReadApi.PartitionRecords> partitions = new ArrayList<>();
         long total = 0;
+        FetchSession.Key firstCut = null;
         for (CachedPartition partition : session.partitions()) {
             int index = partition.isRead ? Objects.requireNonNull(indexes.get(partition)) : outcomes.size();
             if (index >= outcomes.size()) { // The partition was idle until the reads finished.
@@ -443,6 +467,10 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
             int size = fetched.batches().sizeBytes();
             boolean fits = total == 0
                     || size <= Math.min(budget - total, outcome.spec().maxBytes());
+            boolean lacksSpace = total > 0 && (!fits || size == 0 || budget - total < bytesMax(partition));
+            if (firstCut == null && lacksSpace && (!fits || hasMore(fetched, partition.offset))) {
+                firstCut = partition.key;
+            }
             total += fits ? size : 0;
             OptionalInt preferred = size == 0 ? partition.route().selection().preferred() : OptionalInt.empty();
             if ((fits && size > 0)
@@ -453,7 +481,15 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
             }
         }
         memory.complete(total + (long) partitions.size() * PARTITION_OVERHEAD_BYTES);
+        session.setFirstCapped(firstCut != null && budget < Math.min(requestedBytes, wantedBytes()) ? firstCut : null);
         return new LeaderReadApi.Fetched(partitions, total, 0);
+    }
+
+    /** Returns whether readable records follow those that a read from this offset has returned. */
+    private boolean hasMore(PartitionReply.Fetched fetched, long offset) {
+        long nextOffset =
+                fetched.batches().sizeBytes() == 0 ? offset : fetched.batches().nextOffset();
+        return nextOffset < (mode.readCommitted() ? fetched.lastStableOffset() : fetched.highWatermark());
     }
 
     private static LeaderReadApi.PartitionRecords records(

@@ -190,7 +190,7 @@ public final class LeaderReadApi {
         ReadMemory memory = context.newMemory(heapBytes, waitUntil, now + timeoutMillis);
         LeaderFetch fetch = new LeaderFetch(
                 backend,
-                new LeaderFetch.Partitions(session, some -> route(some, options, context.caller())),
+                new LeaderFetch.Partitions(session, options.maxBytes(), some -> route(some, options, context.caller())),
                 ReadMode.leader(options.readCommitted()).forKafkaClient(),
                 context,
                 memory,

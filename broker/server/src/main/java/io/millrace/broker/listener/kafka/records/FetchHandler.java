@@ -99,7 +99,8 @@ final class FetchHandler {
         } else if (data.sessionEpoch() == INITIAL_EPOCH) {
             return fetchInSession(ThreadLocalRandom.current().nextInt(1, Integer.MAX_VALUE), session, data, request);
         }
-        var read = read(session, data, request).whenComplete((fetched, thrown) -> session.close());
+        var read = FetchRotation.read(session, request.connectionState(), () -> read(session, data, request))
+                .whenComplete((fetched, thrown) -> session.close());
         return respond(read, data, new FetchResponseData(), request);
     }
 

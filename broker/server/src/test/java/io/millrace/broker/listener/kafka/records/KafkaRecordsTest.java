@@ -349,6 +349,32 @@ class KafkaRecordsTest {
                 .isBetween(7 * MIB, 8 * MIB);
     }
 
+    /** Between its fetches, the client rotates not at all, by one partition like librdkafka, or by a whole response. */
+    @Test
+    void cappedFetchesWithoutASessionServeAllPartitionsInTurn() throws IOException {
+        String topic = topic(24);
+        for (int i = 0; i < 48; i++) {
+            write(topic, i % 24, batch("x".repeat(480_000)));
+        }
+        for (int step : new int[] {0, 1, 8}) {
+            client.close();
+            connect();
+            List<Integer> order = new ArrayList<>(IntStream.range(0, 24).boxed().toList());
+            List<Integer> fullyServed = new ArrayList<>();
+            for (int round = 0; round < 6; round++) {
+                List<PartitionData> results =
+                        read(fetch(topic, order.stream().map(i -> at(i, 0)).toArray(FetchPartition[]::new)));
+                assertThat(results).extracting(PartitionData::partitionIndex).isEqualTo(order);
+                // The ninth partition of a response gets only one of its batches, which must not count as its turn.
+                results.stream()
+                        .filter(result -> batches(result).size() == 2)
+                        .forEach(result -> fullyServed.add(result.partitionIndex()));
+                Collections.rotate(order, -step);
+            }
+            assertThat(order).as("step %d", step).allMatch(i -> Collections.frequency(fullyServed, i) == 2);
+        }
+    }
+
     @Test
     void onlyTheFirstErrorsOfAProduceRequestHaveAMessage() throws IOException {
         int count = KafkaRequest.ERROR_MESSAGES_MAX + 10;
