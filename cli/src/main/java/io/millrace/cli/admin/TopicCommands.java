@@ -73,7 +73,7 @@ public final class TopicCommands implements Runnable {
             message.timestamp.difference.max.ms        The default of both limits
             compression.types                all       Allowed codecs, comma-separated:
                                                        none, gzip, snappy, lz4, zstd
-            compression.type                 none*     Codec of batches built by a broker
+            compression.type                 none*     Codec that the broker applies
             compression.threshold.bytes      1024*     Minimum batch size for that codec
             deduplication.window.ms          off*      Skip a record whose key and value
                                                        were written within this time

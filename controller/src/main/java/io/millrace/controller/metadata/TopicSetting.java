@@ -137,7 +137,7 @@ public final class TopicSetting {
             oneOf("producer", "uncompressed", "gzip", "snappy", "lz4", "zstd")
                     .rewriting(text -> text.equals("none") ? "uncompressed" : text),
             "producer",
-            "The codec for batches that the broker builds from plain records. Clients' batches are stored unchanged.");
+            "The codec with which the broker compresses batches. producer and uncompressed keep the producer's codec.");
     public static final Setting<Integer> COMPRESSION_THRESHOLD_BYTES = define(
             "compression.threshold.bytes",
             null,
@@ -277,14 +277,23 @@ public final class TopicSetting {
                 "60000",
                 "files are deleted without a delay.");
         noEffect(
-                "compression.gzip.level", "compression.gzip.level", ints(-1, 9), "-1", "batches are not recompressed.");
-        noEffect("compression.lz4.level", "compression.lz4.level", ints(1, 17), "9", "batches are not recompressed.");
+                "compression.gzip.level",
+                "compression.gzip.level",
+                ints(-1, 9),
+                "-1",
+                "the broker uses the codec's default level.");
+        noEffect(
+                "compression.lz4.level",
+                "compression.lz4.level",
+                ints(1, 17),
+                "9",
+                "the broker uses the codec's default level.");
         noEffect(
                 "compression.zstd.level",
                 "compression.zstd.level",
                 ints(-131_072, 22),
                 "3",
-                "batches are not recompressed.");
+                "the broker uses the codec's default level.");
         noEffect(
                 "leader.replication.throttled.replicas",
                 null,

@@ -60,7 +60,7 @@ public final class TopicSettings {
     public record Deduplication(long windowMillis, int windowRecords) {}
 
     /**
-     * The codec for batches that the broker builds from plain records. Batches encoded by clients are stored unchanged.
+     * The codec with which the broker compresses plain records and the batches of clients.
      *
      * @param thresholdBytes the uncompressed size from which a batch is compressed
      */
@@ -173,8 +173,8 @@ public final class TopicSettings {
     }
 
     private void checkCombinations() {
-        if (!values.get(COMPRESSION_TYPE).equals("producer") && !compression().allows(plainRecordCodec())) {
-            throw new IllegalArgumentException("compression.type is " + CompressionTypes.nameOf(plainRecordCodec())
+        if (!values.get(COMPRESSION_TYPE).equals("producer") && !compression().allows(codec())) {
+            throw new IllegalArgumentException("compression.type is " + CompressionTypes.nameOf(codec())
                     + ", but compression.types allows only " + compression() + ". Change one of the two settings");
         }
         boolean isTurnedOff = values.isSet(DEDUPLICATION_WINDOW_MS) && values.isDefault(DEDUPLICATION_WINDOW_MS);
@@ -322,10 +322,11 @@ public final class TopicSettings {
     public Compression compressionForPlainRecords(int batchBytes) {
         boolean skipped = batchBytes < number(COMPRESSION_THRESHOLD_BYTES)
                 && compression().allows(Compression.NONE);
-        return skipped ? Compression.NONE : compression().closestTo(plainRecordCodec());
+        return skipped ? Compression.NONE : compression().closestTo(codec());
     }
 
-    private Compression plainRecordCodec() {
+    /** Returns the codec of {@code compression.type}, or {@code NONE} for {@code producer} and {@code uncompressed}. */
+    public Compression codec() {
         return values.isSet(COMPRESSION_TYPE)
                 ? CompressionTypes.forName(values.get(COMPRESSION_TYPE)).orElse(Compression.NONE)
                 : Compression.NONE;
@@ -360,9 +361,7 @@ public final class TopicSettings {
     public NavigableMap<String, String> toMap() {
         TreeMap<String, String> all = new TreeMap<>();
         for (Setting<?> setting : TopicSetting.CATALOG.all()) {
-            if (setting.equals(COMPRESSION_TYPE)
-                    ? plainRecordCodec() != Compression.NONE
-                    : !values.isDefault(setting)) {
+            if (setting.equals(COMPRESSION_TYPE) ? codec() != Compression.NONE : !values.isDefault(setting)) {
                 all.put(setting.name(), values.text(setting));
             }
         }

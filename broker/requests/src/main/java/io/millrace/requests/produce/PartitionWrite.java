@@ -10,6 +10,9 @@ import io.millrace.node.security.quota.Throttle;
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.produce.ProducerBatches;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.TimestampType;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.ProduceRequest;
@@ -28,6 +31,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.LongConsumer;
 
 /**
  * The admission of one request's records for one partition. The steps appear in the order in which they run: authorize,
@@ -54,13 +58,17 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
     private final SequencePolicy policy;
     private final ResponseMemoryPool.Reservation responseMemory;
 
+    /** Gets the log append time of the first batch, if it has one. */
+    private final LongConsumer onStamped;
+
     PartitionWrite(
             WriteServices services,
             WriteRequest request,
             ProduceRequest records,
             Optional<TransactionalWrite> transaction,
             SequencePolicy policy,
-            ResponseMemoryPool.Reservation responseMemory) {
+            ResponseMemoryPool.Reservation responseMemory,
+            LongConsumer onStamped) {
         this.services = services;
         this.request = request;
         this.context = request.context;
@@ -68,6 +76,7 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
         this.transaction = transaction;
         this.policy = policy;
         this.responseMemory = responseMemory;
+        this.onStamped = onStamped;
     }
 
     /** Completes when the records are committed. A refusal is thrown, or fails the stage. */
@@ -138,7 +147,7 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
         boolean isKafka = request.protocol == WriteRequest.Protocol.KAFKA;
         if (isKafka && request.work.get() >= REQUEST_WORK_MAX) {
             throw new RequestError.Overloaded(
-                            "the request has too many bytes to decompress or validate", REQUEST_WORK_MAX)
+                            "the request has too many bytes to compress, decompress or validate", REQUEST_WORK_MAX)
                     .asException();
         }
         boolean trustedImport =
@@ -167,6 +176,10 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
         if (produce == null) {
             return CompletableFuture.completedFuture(
                     response(valid, NOTHING_WRITTEN, List.of()).build());
+        }
+        RecordBatch first = ProducerBatches.first(produce.batches());
+        if (first.timestampType() == TimestampType.LOG_APPEND_TIME) {
+            onStamped.accept(first.maxTimestampMillis());
         }
         // The callback must not refer to this object, so that the parsed records are freed during the wait.
         LeaderHints leaders = services.leaders();

@@ -7,7 +7,6 @@ import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.RecordBatch;
-import io.millrace.protocol.record.TimestampType;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResponse;
 import io.millrace.protocol.v1.ProduceStreamRequest;
@@ -134,11 +133,13 @@ public final class ProduceApi {
         Optional<TransactionalWrite> transaction = records.hasTransaction()
                 ? Optional.of(new TransactionalWrite(records.getTransaction().getTransactionalId(), true))
                 : Optional.empty();
-        return new PartitionWrite(services, request, records, transaction, SequencePolicy.STRICT, reservation).start();
+        return new PartitionWrite(
+                        services, request, records, transaction, SequencePolicy.STRICT, reservation, millis -> {})
+                .start();
     }
 
     /**
-     * Starts a Kafka request, whose partitions share a deadline and a limit on decompression and schema validation.
+     * Starts a Kafka request, whose partitions share a deadline and a limit on the work of codecs and schemas.
      *
      * @param isAbandoned whether its client has disconnected. All such requests of a context share one limit.
      */
@@ -175,19 +176,20 @@ public final class ProduceApi {
         ResponseMemoryPool.Reservation reservation = request.context.newReservation();
         boolean startsAtZero =
                 transaction.filter(TransactionalWrite::addPartition).isPresent();
+        // The callbacks must not refer to the batches. If the broker compresses them, only the smaller copy counts
+        // against the memory limits while the write waits for its commit.
+        AtomicLong logAppendTime = new AtomicLong(RecordBatch.NO_TIMESTAMP);
         return request.context
                 .sequenceGaps()
                 .track(new NamedPartition(topic, partition), batches, allowed -> {
                     SequencePolicy policy = startsAtZero ? SequencePolicy.KAFKA_FROM_ZERO : allowed;
-                    return new PartitionWrite(services, request, records, transaction, policy, reservation).start();
+                    return new PartitionWrite(
+                                    services, request, records, transaction, policy, reservation, logAppendTime::set)
+                            .start();
                 })
                 .whenComplete((response, thrown) -> reservation.release())
-                .thenApply(response -> {
-                    RecordBatch first = RecordBatch.at(batches, 0); // the validator has set the time in place
-                    boolean stamped =
-                            first.timestampType() == TimestampType.LOG_APPEND_TIME && !response.getDuplicate();
-                    return new Written(response, stamped ? first.maxTimestampMillis() : RecordBatch.NO_TIMESTAMP);
-                });
+                .thenApply(response -> new Written(
+                        response, response.getDuplicate() ? RecordBatch.NO_TIMESTAMP : logAppendTime.get()));
     }
 
     /**

@@ -17,6 +17,7 @@ import io.millrace.protocol.Idempotence;
 import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CorruptRecordBatchException;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
@@ -28,6 +29,7 @@ import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.Record;
 import io.millrace.raft.model.Payload;
 import io.millrace.requests.metadata.TopicLookup;
+import io.millrace.requests.produce.BatchCompressor.ValidBatch;
 import io.millrace.requests.transaction.TransactionalProducer;
 import java.util.ArrayList;
 import java.util.List;
@@ -54,7 +56,7 @@ public final class ProduceValidator {
     private static final long DUPLICATE_BYTES = 40;
 
     /** Each one sets up a codec, also on the partition's thread if duplicates are removed. */
-    private static final int COMPRESSED_BATCHES_MAX = 256;
+    static final int COMPRESSED_BATCHES_MAX = 256;
 
     /** An imported record may be a nested dead letter. */
     private static final int IMPORTED_HEADERS_MAX = RecordLimits.HEADERS_MAX + 1_000;
@@ -118,14 +120,14 @@ public final class ProduceValidator {
      * @param transactional true if the request has a transaction, or if its caller has named a transactional id
      * @param trustedImport whether a super user imports it. A backup can have records from before {@link RecordLimits}.
      * @param roleVersion the version of the cluster's role if a standby's copier imports it, otherwise 0
-     * @param onDecompressed gets an upper bound on the decompressed bytes of each batch
+     * @param onCodecWork gets an upper bound on the uncompressed size of each batch that is decompressed or compressed
      */
     record Options(
             boolean kafkaClient,
             boolean transactional,
             boolean trustedImport,
             long roleVersion,
-            IntConsumer onDecompressed,
+            IntConsumer onCodecWork,
             SchemaRules schemas) {}
 
     /**
@@ -399,22 +401,32 @@ public final class ProduceValidator {
                 messages,
                 options,
                 batch -> checkTransaction(batch, request, options.transactional()));
-        return buildResult(
-                settings,
-                target,
-                request,
-                messages,
-                options.schemas(),
-                valid.plainBytes(),
-                () -> concatenated(batches, valid.batches()));
+        return buildResult(settings, target, request, messages, options.schemas(), valid.plainBytes(), () -> compressed(
+                        valid.batches(), settings, options)
+                .orElseGet(() -> concatenated(batches, valid.batches())));
     }
 
-    /**
-     * The valid batches of a request.
-     *
-     * @param plainBytes their uncompressed size
-     */
-    private record ValidBatches(List<RecordBatch> batches, long plainBytes) {}
+    /** Applies the topic's codec. Returns empty if the batches are stored as they were sent. */
+    private Optional<Bytes> compressed(List<ValidBatch> batches, TopicSettings settings, Options options) {
+        if (settings.codec() == Compression.NONE) {
+            return Optional.empty();
+        }
+        // A write of this size passes all size checks, whichever protocol and number of batches it has.
+        int bytesMax =
+                Math.min(KAFKA_SEGMENT_BYTES_MIN, settings.batchBytesMax(messageBytesMax.getAsInt(), requestBytesMax));
+        return new BatchCompressor(settings, bytesMax, decompressedBytesMax, options.onCodecWork()).compress(batches);
+    }
+
+    /** The valid batches of a request. */
+    private record ValidBatches(List<ValidBatch> batches) {
+        long plainBytes() {
+            long total = 0;
+            for (ValidBatch valid : batches) {
+                total += valid.plainBytes();
+            }
+            return total;
+        }
+    }
 
     /**
      * Returns the valid batches. Checks everything that later code relies on: the checksum, the header and the lengths
@@ -427,8 +439,7 @@ public final class ProduceValidator {
             ValidationResults messages,
             Options options,
             Function<RecordBatch, Optional<ApiError>> transactionRules) {
-        List<RecordBatch> valid = new ArrayList<>();
-        long plainBytes = 0;
+        List<ValidBatch> valid = new ArrayList<>();
         long now = wallClockMillis.getAsLong();
         RecordRules rules = new RecordRules(settings, now, options.schemas());
         List<RecordBatch> stamped = new ArrayList<>();
@@ -438,21 +449,22 @@ public final class ProduceValidator {
             checkBatchCount(batches);
             for (RecordBatch batch : RecordBatches.iterate(batches)) {
                 Optional<ApiError> problem;
+                int plainBytes = 0;
                 try {
                     RecordBatch.RecordSizes sizes = options.kafkaClient()
                             ? batch.validateRecordsAndRepairMaxTimestamp(decompressedBytesLeft)
                             : batch.validateRecords(decompressedBytesLeft);
                     decompressedBytesLeft -= batch.isCompressed() ? sizes.total() : 0;
-                    options.onDecompressed().accept(batch.isCompressed() ? sizes.total() : 0);
+                    options.onCodecWork().accept(batch.isCompressed() ? sizes.total() : 0);
                     problem = transactionRules
                             .apply(batch)
                             .or(() -> checkBatch(batch, sizes, settings, options))
                             .or(() -> rules.check(batch, decompressedBytesMax));
-                    plainBytes += problem.isEmpty() ? RecordBatch.HEADER_SIZE + sizes.total() : 0;
+                    plainBytes = RecordBatch.HEADER_SIZE + sizes.total();
                 } catch (CorruptRecordBatchException e) {
                     problem = Optional.of(corrupt(e));
                     if (batch.isCompressed() && e.reason() != CorruptRecordBatchException.Reason.BAD_CRC) {
-                        options.onDecompressed().accept(decompressedBytesLeft);
+                        options.onCodecWork().accept(decompressedBytesLeft);
                         decompressedBytesLeft /= 2; // the amount decompressed before the failure is unknown
                     }
                 }
@@ -466,7 +478,7 @@ public final class ProduceValidator {
                         stamped.add(batch);
                     }
                     messages.addValid(batch.recordCount(), stamps ? now : batch.maxTimestampMillis());
-                    valid.add(batch);
+                    valid.add(new ValidBatch(batch, plainBytes));
                 }
             }
         } catch (CorruptRecordBatchException e) {
@@ -475,7 +487,7 @@ public final class ProduceValidator {
         if (!options.schemas().hasPending()) {
             stamped.forEach(batch -> batch.setLogAppendTime(now));
         }
-        return new ValidBatches(valid, plainBytes);
+        return new ValidBatches(valid);
     }
 
     private static void checkBatchCount(Bytes batches) {
@@ -579,10 +591,11 @@ public final class ProduceValidator {
     }
 
     /** Compacts the valid batches in place, overwriting any invalid ones between them. */
-    private static Bytes concatenated(Bytes all, List<RecordBatch> valid) {
+    private static Bytes concatenated(Bytes all, List<ValidBatch> valid) {
         byte[] array = all.unsafeArray();
         int end = all.unsafeOffset();
-        for (RecordBatch batch : valid) {
+        for (ValidBatch each : valid) {
+            RecordBatch batch = each.batch();
             System.arraycopy(array, all.unsafeOffset() + batch.position(), array, end, batch.sizeInBytes());
             end += batch.sizeInBytes();
         }

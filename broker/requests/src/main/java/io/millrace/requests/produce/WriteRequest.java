@@ -17,7 +17,7 @@ public final class WriteRequest {
     final long timeoutMillis;
     /** A time on the gateway's clock. */
     final long deadlineMillis;
-    /** The decompressed bytes and the work of schema validation so far. */
+    /** The bytes that were decompressed or compressed, and the work of schema validation so far. */
     final AtomicLong work;
 
     WriteRequest(Protocol protocol, WriteContext context, String clientId, long timeoutMillis, AtomicLong work) {

@@ -72,7 +72,7 @@ class TopicDefaultsInBrokerTest {
             assertThat(RecordBatches.iterate(Bytes.wrap(stored)))
                     .extracting(RecordBatch::compression)
                     .as("above the threshold, below the threshold, encoded by the client")
-                    .containsExactly(Compression.ZSTD, Compression.NONE, Compression.NONE);
+                    .containsExactly(Compression.ZSTD, Compression.NONE, Compression.ZSTD);
 
             assertThat(describe(broker, "old")).isEqualTo(BUILT_IN);
             assertThat(messages.produce(records("old", 0, value("v"))).getFlushPolicy())

@@ -427,15 +427,21 @@ public final class RecordBatch {
 
     private RecordCursor cursor(int decompressedBytesMax, boolean strict) {
         validateHeader(isCompacted());
+        Bytes records = recordBytes(decompressedBytesMax, strict);
+        return isCompressed()
+                ? new RecordCursor(this, records, 0, position() + BatchLayout.RECORDS)
+                : new RecordCursor(this, records, source.unsafeOffset(), RecordCursor.NOT_COMPRESSED);
+    }
+
+    /** Returns the encoded records, after decompressing them if necessary. */
+    Bytes recordBytes(int decompressedBytesMax, boolean strict) {
         Compression compression = compression();
-        int section = position() + BatchLayout.RECORDS;
-        Bytes stored = source.slice(section, position() + size);
+        Bytes stored = source.slice(position() + BatchLayout.RECORDS, position() + size);
         if (compression == Compression.NONE) {
-            return new RecordCursor(this, stored, source.unsafeOffset(), RecordCursor.NOT_COMPRESSED);
+            return stored;
         }
         try {
-            Bytes records = Codec.decompress(compression, stored, decompressedBytesMax, strict);
-            return new RecordCursor(this, records, 0, section);
+            return Codec.decompress(compression, stored, decompressedBytesMax, strict);
         } catch (Codec.TooLargeException e) {
             throw corrupt(Reason.TOO_LARGE, BatchLayout.RECORDS, "records are too large: " + e.getMessage());
         } catch (IOException e) {

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 
-/** The removal of records from a stored batch, for log compaction, committed reads and filters. */
+/** Modified copies of a batch, mostly with fewer records, for log compaction, committed reads and filters. */
 public final class RecordBatchFilter {
     private RecordBatchFilter() {}
 
@@ -42,12 +42,12 @@ public final class RecordBatchFilter {
         if (count == batch.recordCount()) {
             return batch;
         }
-        return withRecords(batch, Bytes.wrap(records.toByteArray()), count, maxTimestamp);
+        return withRecords(batch, batch.compression(), Bytes.wrap(records.toByteArray()), count, maxTimestamp);
     }
 
     /** Returns what {@link #retain} returns if no record matches, without decoding the records. */
     public static RecordBatch empty(RecordBatch batch) {
-        return withRecords(batch, Bytes.wrap(new byte[0]), 0, RecordBatch.NO_TIMESTAMP);
+        return withRecords(batch, Compression.NONE, Bytes.wrap(new byte[0]), 0, RecordBatch.NO_TIMESTAMP);
     }
 
     /**
@@ -88,6 +88,19 @@ public final class RecordBatchFilter {
         return RecordBatch.at(Bytes.wrap(array), 0);
     }
 
+    /**
+     * Returns a copy with another codec. The records keep their bytes, and the header changes only in its codec, length
+     * and checksum.
+     *
+     * @param batch a validated batch with records
+     * @param codec any codec except {@code NONE}
+     * @throws CompressionUnavailableException if the library of either codec cannot be loaded
+     */
+    public static RecordBatch compress(RecordBatch batch, Compression codec) {
+        Bytes records = batch.recordBytes(RecordBatch.DECOMPRESSED_BYTES_MAX, /* strict= */ false);
+        return withRecords(batch, codec, records, batch.recordCount(), batch.maxTimestampMillis());
+    }
+
     private static Bytes startingAt(RecordBatch batch, long from) {
         RecordBatchBuilder builder = new RecordBatchBuilder(Integer.MAX_VALUE);
         for (StoredRecord record : batch.records()) {
@@ -114,18 +127,16 @@ public final class RecordBatchFilter {
                 : retain(batch, record -> discarded.stream().noneMatch(it -> it.contains(batch, record.offset())));
     }
 
-    private static RecordBatch withRecords(RecordBatch batch, Bytes records, int count, long maxTimestamp) {
-        Bytes section = records;
-        if (count > 0 && batch.isCompressed()) {
-            section = Codec.compress(batch.compression(), section);
-        }
+    private static RecordBatch withRecords(
+            RecordBatch batch, Compression preferred, Bytes records, int count, long maxTimestamp) {
+        Compression codec = count == 0 ? Compression.NONE : preferred;
+        Bytes section = codec == Compression.NONE ? records : Codec.compress(codec, records);
         byte[] array = new byte[BatchLayout.RECORDS + section.size()];
         batch.bytes().slice(0, BatchLayout.RECORDS).copyTo(array, 0);
         section.copyTo(array, BatchLayout.RECORDS);
-        if (count == 0) {
-            int attributes = BatchLayout.getShort(array, BatchLayout.ATTRIBUTES);
-            BatchLayout.putShort(array, BatchLayout.ATTRIBUTES, (short) (attributes & ~BatchLayout.CODEC_MASK));
-        } else {
+        int attributes = BatchLayout.getShort(array, BatchLayout.ATTRIBUTES) & ~BatchLayout.CODEC_MASK;
+        BatchLayout.putShort(array, BatchLayout.ATTRIBUTES, (short) (attributes | codec.id()));
+        if (count > 0) {
             BatchLayout.putLong(array, BatchLayout.MAX_TIMESTAMP, maxTimestamp);
         }
         BatchLayout.putInt(array, BatchLayout.BATCH_LENGTH, array.length - BatchLayout.LENGTH_OVERHEAD);

@@ -23,7 +23,7 @@ public final class ProducerBatches {
     }
 
     /** Returns the first batch of a request. The API layer guarantees that all batches have the same producer. */
-    static RecordBatch first(Payload request) {
+    public static RecordBatch first(Payload request) {
         return RecordBatch.at(bytesOf(request), 0);
     }
 

@@ -370,6 +370,22 @@ class RecordsDifferentialTest extends DifferentialTest {
         });
     }
 
+    @Test
+    void brokerCompressesWithTheCodecOfTheTopic() throws Exception {
+        compare(side -> {
+            String text = "again ".repeat(500);
+            for (String codec : List.of("gzip", "snappy", "lz4", "zstd")) {
+                Topic topic = side.createTopic(codec, 1, "compression.type=" + codec);
+                side.produce(topic, 0, Batches.idempotent(7, 1, 0, text, "k=v")).compare("uncompressed for " + codec);
+                side.produce(topic, 0, Batches.idempotent(7, 1, 0, text, "k=v"))
+                        .compare("retry for " + codec, response -> response.findValue("baseOffset"));
+                side.produce(topic, 0, batch("gzip", new SimpleRecord(TIMESTAMP, Utils.utf8(text))))
+                        .compare("gzip for " + codec);
+                side.fetch(topic, 0, 0, 0).compare("stored as " + codec);
+            }
+        });
+    }
+
     private static JsonNode at(int partition, long offset, int maxBytes) {
         return json("{partition: ?, fetchOffset: ?, partitionMaxBytes: ?}", partition, offset, maxBytes);
     }
