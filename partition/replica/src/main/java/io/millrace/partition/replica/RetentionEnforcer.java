@@ -36,8 +36,8 @@ import java.util.function.LongPredicate;
  * The part of a replica that advances the log start offset, for retention and for DeleteRecords (decision 014).
  *
  * <p>The leader replicates each new offset as an entry. When the entry is committed, the records before that offset are
- * no longer readable. Each replica then deletes the segments that hold only such records. The leader's retention never passes
- * the last stable offset, so a transaction loses no records while it is open. As in Kafka, DeleteRecords can.
+ * no longer readable. Each replica then deletes the segments that hold only such records. The leader's retention never
+ * passes the last stable offset, so a transaction loses no records while it is open. As in Kafka, DeleteRecords can.
  */
 final class RetentionEnforcer {
     private static final int PENDING_DELETIONS_MAX = 1_024;
