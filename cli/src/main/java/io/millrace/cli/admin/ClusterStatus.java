@@ -12,6 +12,7 @@ import io.millrace.client.admin.ClusterDescription.BrokerDescription;
 import io.millrace.client.admin.ReplicaRebalancePlan;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.protocol.ByteSize;
+import io.millrace.protocol.TopicName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -23,6 +24,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /** A snapshot of the cluster's health, merged from the reports of all brokers. It can be rendered as text or JSON. */
@@ -140,8 +142,28 @@ final class ClusterStatus {
         if (!topics.isEmpty()) {
             text.append("\n").append(partitions()).append(TOPICS_LEGEND);
         }
+        text.append(twoReplicasAdvice());
         problems.forEach(problem -> text.append("\n").append(format(problem)));
         return text.toString();
+    }
+
+    /**
+     * Lists the users' topics that have a partition with two replicas. This is not a health problem: the owner may have
+     * chosen two replicas, and scripts that wait for a healthy cluster must not wait forever.
+     */
+    private String twoReplicasAdvice() {
+        String commands = topics.stream()
+                .filter(topic -> !TopicName.isInternal(topic.name()))
+                .filter(topic -> topic.partitions().stream()
+                        .anyMatch(partition -> partition.replicas().size() == 2))
+                .map(topic -> "  millrace topic reassign " + topic.name() + " --replication-factor 3\n")
+                .collect(Collectors.joining());
+        return commands.isEmpty()
+                ? ""
+                : "\nTopics with 2 replicas tolerate no broker failure or restart,"
+                        + " because a Raft majority needs both.\n"
+                        + "To give them 3 replicas, " + (cluster.brokers().size() < 3 ? "add a broker and " : "")
+                        + "run:\n" + commands;
     }
 
     /** Returns a hint if a replica rebalance is in progress or recommended, and otherwise an empty string. */

@@ -40,6 +40,7 @@ import io.millrace.protocol.v1.RestoreTopicRequest;
 import io.millrace.protocol.v1.RestoreTopicResponse;
 import io.millrace.protocol.v1.Topic;
 import io.millrace.requests.metadata.MetadataConversions;
+import io.millrace.requests.metadata.ReplicationWarnings;
 import io.millrace.requests.metadata.TopicLookup;
 import io.millrace.requests.request.AccessControl;
 import io.millrace.requests.request.RequestContext;
@@ -55,6 +56,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The operations that administer topics.
@@ -64,6 +67,8 @@ import java.util.function.Supplier;
  * been applied. If the caller has no deadline, such a request times out after 30 seconds.
  */
 public final class AdminApi {
+    private static final Logger LOG = LoggerFactory.getLogger(AdminApi.class);
+
     static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     /** The partition count or replication factor that selects the default, as in Kafka. */
@@ -220,9 +225,16 @@ public final class AdminApi {
                                                 partitionCount(request),
                                                 access.owner(context)),
                                         dryRun,
-                                        timeout))
+                                        timeout)
+                                .thenApply(topic -> dryRun ? topic : logWarnings(topic)))
                 .thenApply(topic ->
                         CreateTopicResponse.newBuilder().setTopic(topic).build());
+    }
+
+    /** Logs the warnings about a new topic, because Kafka's protocol cannot return them to the client. */
+    private static TopicMetadata logWarnings(TopicMetadata created) {
+        ReplicationWarnings.of(created).forEach(warning -> LOG.warn("Created topic {}. {}", created.name(), warning));
+        return created;
     }
 
     /** The setting gives access to any data in the object store. The controller refuses changes to it. */

@@ -2,7 +2,9 @@ package io.millrace.requests.metadata;
 
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.PlannedReassignment;
+import io.millrace.protocol.TopicPartition;
 import java.util.List;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
@@ -19,7 +21,7 @@ public final class ReplicationWarnings {
         return warnings(IntStream.range(0, topic.partitionCount())
                 .filter(partition -> topic.replicas(partition).size() == 2
                         || topic.targetReplicas(partition).size() == 2)
-                .mapToObj(partition -> topic.name() + "-" + partition)
+                .mapToObj(partition -> new TopicPartition(topic.name(), partition))
                 .toList());
     }
 
@@ -27,18 +29,23 @@ public final class ReplicationWarnings {
     public static List<String> of(List<PlannedReassignment> reassignments) {
         return warnings(reassignments.stream()
                 .filter(reassignment -> reassignment.to().size() == 2)
-                .map(reassignment -> reassignment.topic() + "-" + reassignment.partition())
+                .map(reassignment -> new TopicPartition(reassignment.topic(), reassignment.partition()))
                 .toList());
     }
 
-    private static List<String> warnings(List<String> partitions) {
+    private static List<String> warnings(List<TopicPartition> partitions) {
         if (partitions.isEmpty()) {
             return List.of();
         }
         int listed = Math.min(partitions.size(), LISTED_PARTITIONS_MAX);
-        String names = String.join(", ", partitions.subList(0, listed))
-                + (listed < partitions.size() ? " and " + (partitions.size() - listed) + " more" : "");
+        String names =
+                partitions.stream().limit(listed).map(TopicPartition::toString).collect(Collectors.joining(", "))
+                        + (listed < partitions.size() ? " and " + (partitions.size() - listed) + " more" : "");
+        List<String> topics =
+                partitions.stream().map(TopicPartition::topic).distinct().toList();
+        String topic = topics.size() == 1 ? topics.get(0) : "TOPIC";
         return List.of(names + ": 2 replicas tolerate no broker failure, because a Raft majority needs both."
-                + " Use 3 replicas to tolerate one failure.");
+                + " To tolerate one failure, use at least 3 brokers and run"
+                + " 'millrace topic reassign " + topic + " --replication-factor 3'.");
     }
 }

@@ -408,10 +408,9 @@ public final class RestoreRun {
         }
         settings.remove("max.message.bytes");
         settings.keySet().removeIf(name -> name.startsWith("remote.") || name.contains("schema.validation"));
-        existingTopics.put(
-                topic.name(),
-                admin.createTopic(topic.name(), topic.partitions().size(), replicas, settings)
-                        .uuid());
+        var created = admin.createTopic(topic.name(), topic.partitions().size(), replicas, settings);
+        existingTopics.put(topic.name(), created.uuid());
+        created.warnings().forEach(this::warn);
         journal.put(step("create", topic.name()), "");
     }
 

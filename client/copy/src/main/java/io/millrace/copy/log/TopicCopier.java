@@ -87,7 +87,9 @@ public final class TopicCopier {
         int partitions = source.getPartitionsCount();
         boolean isNew = !existing.containsKey(name);
         if (isNew) {
-            existing.put(name, admin.createTopic(name, partitions, replicationFactor, initialSettings));
+            TopicDescription created = admin.createTopic(name, partitions, replicationFactor, initialSettings);
+            existing.put(name, created);
+            created.warnings().forEach(warn);
         }
         int existingPartitions =
                 Objects.requireNonNull(existing.get(name)).partitions().size();
