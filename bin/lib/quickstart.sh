@@ -14,8 +14,10 @@ stop                 Stop the brokers and the demo. The data is kept for the nex
 
   --brokers N            1 to $BROKERS_MAX; default: as many as the data directory has, or 3. A larger N grows the cluster
   --demo                 also run 'millrace demo', an order-processing workload, in the background
-  --secure               use TLS, authentication and ACLs, with the files in DIR/security. The data then stays secure
-  --tiered               give the brokers an object store for tiered topics, in DIR/store. The data then keeps it
+  --secure               use TLS, authentication and ACLs, with the files in DIR/security.
+                         Later starts with the same data directory keep this option
+  --tiered               give the brokers an object store for tiered topics, in DIR/store.
+                         Later starts with the same data directory keep this option
   --fixed-heap           give each broker a fixed heap of 1 GiB, for benchmarks; by default they grow with the load
   --file FILE            the file to produce; default: Millrace's README.md
   --data-dir DIR         for data, configuration and logs; default: $STATE_DIR/data

@@ -31,6 +31,7 @@ import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ErrorFormatter;
 import io.millrace.cli.support.ExitStatus;
+import io.millrace.cli.support.LeadingConnectionOptions;
 import io.millrace.cli.support.Text;
 import io.millrace.client.common.MillraceException;
 import io.millrace.copy.CopyException;
@@ -63,6 +64,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
         footer = {
             "",
             "Run 'millrace COMMAND --help' for details, or 'millrace quickstart' to try it.",
+            "Connection options, such as -b HOST:PORT, can come before or after the command.",
             "",
             "Exit status: 0 success, 1 failure, 2 usage error."
         })
@@ -92,7 +94,8 @@ public final class MillraceCli implements Runnable {
 
     /** Runs one command and returns its exit status. */
     public static int run(Console console, String... args) {
-        CommandLine commandLine = commandLineFor(console, args.length == 0 ? "" : args[0]);
+        int command = LeadingConnectionOptions.count(List.of(args));
+        CommandLine commandLine = commandLineFor(console, command < args.length ? args[command] : "");
         // Help text goes through these writers and is flushed at the end. Data bypasses them.
         PrintWriter out = new PrintWriter(new OutputStreamWriter(console.out(), StandardCharsets.UTF_8));
         PrintWriter err = new PrintWriter(console.err(), true, StandardCharsets.UTF_8);
@@ -159,7 +162,7 @@ public final class MillraceCli implements Runnable {
     private static CommandLine commandLine(Console console, Collection<Supplier<Object>> subcommands) {
         CommandLine commandLine = new CommandLine(new MillraceCli());
         subcommands.forEach(subcommand -> commandLine.addSubcommand(subcommand.get()));
-        setVersion(commandLine);
+        configure(commandLine);
         return commandLine
                 .setColorScheme(new ColorScheme.Builder(Ansi.OFF).build())
                 .setUsageHelpAutoWidth(false)
@@ -168,45 +171,53 @@ public final class MillraceCli implements Runnable {
                 .setExecutionExceptionHandler((e, command, parsed) -> onFailure(console, e));
     }
 
-    /** Every subcommand has a {@code --version} option. */
-    private static void setVersion(CommandLine command) {
+    /** Sets what all commands have in common. */
+    private static void configure(CommandLine command) {
         command.getCommandSpec().version("millrace " + Version.TEXT);
-        command.getSubcommands().values().forEach(MillraceCli::setVersion);
+        if (!command.getSubcommands().isEmpty()) {
+            command.getCommandSpec().preprocessor(new LeadingConnectionOptions());
+        }
+        command.getSubcommands().values().forEach(MillraceCli::configure);
     }
 
     private static int onUsageError(Console console, ParameterException e) {
         CommandSpec command = e.getCommandLine().getCommandSpec();
-        console.err().println("millrace: " + describe(e) + "; see '" + command.qualifiedName() + " --help'");
+        String problem = e instanceof UnmatchedArgumentException unmatched
+                        && !unmatched.getUnmatched().isEmpty()
+                ? describe(console, unmatched)
+                : e.getMessage();
+        console.err().println("millrace: " + problem + "; see '" + command.qualifiedName() + " --help'");
         return ExitStatus.USAGE;
     }
 
-    private static String describe(ParameterException e) {
-        if (e instanceof UnmatchedArgumentException unmatched
-                && !unmatched.isUnknownOption()
-                && !unmatched.getUnmatched().isEmpty()) {
-            String first = unmatched.getUnmatched().get(0);
-            boolean needsCommand =
-                    !e.getCommandLine().getCommandSpec().subcommands().isEmpty();
-            return needsCommand ? "unknown command '" + first + "'" : "unexpected argument '" + first + "'";
+    private static String describe(Console console, UnmatchedArgumentException e) {
+        Collection<CommandLine> subcommands =
+                e.getCommandLine().getSubcommands().values();
+        List<String> unmatched = e.getUnmatched();
+        String first = unmatched.get(0);
+        if (!e.isUnknownOption()) {
+            return subcommands.isEmpty()
+                    ? "unexpected argument '" + first + "'"
+                    : "unknown command '" + first + "'" + suggestion(console, first);
         }
-        if (e instanceof UnmatchedArgumentException unmatched && unmatched.isUnknownOption()) {
-            String option = unmatched.getUnmatched().get(0);
-            boolean isSubcommandOption = e.getCommandLine().getSubcommands().values().stream()
-                    .anyMatch(command -> command.getCommandSpec().findOption(nameOf(option)) != null);
-            if (isSubcommandOption) {
-                return "'" + option + "' must come after the command";
-            }
+        int connectionOptions = subcommands.isEmpty() ? 0 : LeadingConnectionOptions.count(unmatched);
+        if (connectionOptions == unmatched.size()) {
+            return "missing command";
         }
-        return String.valueOf(e.getMessage());
+        String option = unmatched.get(connectionOptions);
+        String name = LeadingConnectionOptions.nameOf(option);
+        if (subcommands.stream().anyMatch(command -> command.getCommandSpec().findOption(name) != null)) {
+            return "'" + option + "' must come after the command";
+        }
+        return connectionOptions == 0 ? String.valueOf(e.getMessage()) : "Unknown option: '" + option + "'";
     }
 
     /**
-     * Returns an option's name without its value: {@code -b} for {@code -bhost:1}, and {@code --timeout} for
-     * {@code --timeout=5s}.
+     * Suggests the top-level command with this name, such as {@code consume} for {@code topic consume}. Picocli's own
+     * suggestions cover only the subcommands of {@code topic}.
      */
-    private static String nameOf(String option) {
-        int value = option.startsWith("--") ? option.indexOf('=') : Math.min(2, option.length());
-        return value < 0 ? option : option.substring(0, value);
+    private static String suggestion(Console console, String name) {
+        return subcommands(console).containsKey(name) ? " (did you mean 'millrace " + name + "'?)" : "";
     }
 
     private static int onFailure(Console console, Exception thrown) throws Exception {

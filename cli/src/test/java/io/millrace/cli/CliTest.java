@@ -543,12 +543,37 @@ class CliTest {
 
     @Test
     void optionBeforeTheCommandGetsAHelpfulError() {
-        for (String option : new String[] {"-b", "--bootstrap-server=x:1", "-bx:1"}) {
+        for (String option : new String[] {"--json", "--partition=1", "-p1"}) {
             Result result = run(option, "cluster");
             assertThat(result.status()).isEqualTo(2);
             assertThat(result.err()).contains("'" + option + "' must come after the command");
         }
         assertThat(run("--frob", "cluster").err()).contains("Unknown option: '--frob'");
+        assertThat(run("-b", "x:1", "--frob", "cluster").err()).contains("Unknown option: '--frob'");
+        assertThat(run("-b", "x:1", "topic").err()).contains("missing command");
+        assertThat(run("-b", "x:1", "topic", "--help").out()).startsWith("Usage: millrace topic");
+    }
+
+    @Test
+    void misplacedTopLevelCommandIsSuggested() {
+        assertThat(run("topic", "consume", "orders").err())
+                .isEqualTo("millrace: unknown command 'consume' (did you mean 'millrace consume'?);"
+                        + " see 'millrace topic --help'\n");
+        assertThat(run("-b", "x:1", "topic", "produce", "orders").err()).contains("did you mean 'millrace produce'?");
+        assertThat(run("topic", "frobnicate").err()).doesNotContain("did you mean");
+    }
+
+    @Test
+    void severalTopicsAreCreatedWithTheSameOptions() {
+        assertThat(run("topic", "create", "a", "b", "-p", "2").out())
+                .contains("created a: 2 partitions", "created b: 2 partitions");
+        run(
+                InputStream.nullInputStream(),
+                CLOSED_PIPE,
+                new ByteArrayOutputStream(),
+                "topic create b c d --if-not-exists".split(" "));
+
+        assertThat(run("topic", "list").out()).isEqualTo("a\nb\nc\nd\n");
     }
 
     @Test
@@ -676,7 +701,7 @@ class CliTest {
             {"topic", "create", "x", "--assign", "1=1"},
             {"topic", "alter", "x", "--assign", "one"},
             {"topic", "frobnicate"},
-            {"topic", "create", "x", "y"},
+            {"topic", "describe", "x", "y"},
             {"topic", "trim", "x"},
             {"topic", "trim", "x", "--all", "--before-time", "2026-01-01T00:00:00Z"},
             {"topic", "trim", "x", "--before-offset", "5"},

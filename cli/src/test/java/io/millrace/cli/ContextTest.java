@@ -98,7 +98,25 @@ class ContextTest {
 
     @Test
     void addressBeforeASubcommandIsNotIgnored() {
-        assertThat(run(2, "cluster -b a:1 features upgrade")).contains("options must follow");
+        assertThat(run(2, "cluster --json -b a:1 features upgrade")).contains("options must follow");
+        assertThat(run(2, "-b a:1 cluster --json status")).contains("options must follow");
+        assertThat(run(2, "-b a:1 topic list -b b:2")).contains("only once");
+        assertThat(run(2, "-b a:1 context list")).contains("Unknown option");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "-b 127.0.0.1:2 topic list",
+                "-b127.0.0.1:2 consume orders",
+                "--tls --bootstrap-server=127.0.0.1:2 cluster",
+                "cluster -b 127.0.0.1:2 status",
+                "--context topic cluster features upgrade"
+            })
+    void connectionOptionsCanPrecedeTheCommand(String command) {
+        run(0, "context add topic -b 127.0.0.1:2");
+
+        assertThat(run(1, "--timeout 200ms " + command)).contains("127.0.0.1:2");
     }
 
     @Test

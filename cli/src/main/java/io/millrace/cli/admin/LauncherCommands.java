@@ -54,8 +54,8 @@ public final class LauncherCommands {
     /** The command for disaster recovery. */
     @Command(
             name = "recover",
-            description = "Form a new cluster from stopped survivors after a majority of replicas is lost:"
-                    + " --data-dir DIR --all.")
+            description = "Form a new cluster from the data of the surviving brokers, after a majority of"
+                    + " replicas is lost. Stop them first, and run it with --data-dir DIR --all.")
     public static final class Recover extends LauncherCommand {}
 
     /** The command that runs the Raft simulator. */

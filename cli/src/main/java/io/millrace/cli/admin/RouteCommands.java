@@ -56,7 +56,8 @@ public final class RouteCommands extends CommandGroup {
     @Command(
             name = "create",
             mixinStandardHelpOptions = true,
-            description = "Copy committed records to another topic, exactly once and in the order of each key.",
+            description = "Create a route, which copies committed records to another topic exactly once. Records"
+                    + " with the same key keep their order.",
             footer = {"", "Example:", "  millrace route create big --from orders --to big --when 'json.amount > 100'"})
     static final class Create extends NamedRouteCommand {
         @Option(names = "--from", required = true, paramLabel = "TOPIC", description = "The topic to read.")
@@ -65,7 +66,10 @@ public final class RouteCommands extends CommandGroup {
         @Option(names = "--to", required = true, paramLabel = "TOPIC", description = "The existing topic to write to.")
         private String to = "";
 
-        @Option(names = "--when", paramLabel = "EXPR", description = "A CEL filter. Default: copy all records.")
+        @Option(
+                names = "--when",
+                paramLabel = "EXPR",
+                description = "Copy only the records that match this CEL expression. Default: copy all records.")
         private String when = "";
 
         @Option(names = "--from-beginning", description = "Copy the existing records too.")

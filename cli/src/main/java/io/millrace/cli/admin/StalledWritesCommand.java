@@ -61,7 +61,11 @@ final class StalledWritesCommand extends ClientCommand {
                 .order("target", "error"));
     }
 
-    @Command(name = "skip", mixinStandardHelpOptions = true, description = "Give up records. This cannot be undone.")
+    @Command(
+            name = "skip",
+            mixinStandardHelpOptions = true,
+            description = "Stop retrying stalled writes, so that the records behind them can proceed. The"
+                    + " skipped records are dropped. This cannot be undone.")
     static final class Skip extends ClientCommand {
         @Parameters(paramLabel = "ID", arity = "1..*", description = "Ids from the list of stalled writes.")
         private List<String> ids = new ArrayList<>();

@@ -14,6 +14,7 @@ import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.admin.TopicDescription.PartitionDescription;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
+import io.millrace.protocol.ByteSize;
 import io.millrace.protocol.TopicName;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -60,17 +61,19 @@ public final class TopicCommands implements Runnable {
             segment.ms                       7 days    Age limit of the active segment
             delete.retention.ms              1 day     How long tombstones are kept
             min.compaction.lag.ms            0         Minimum age for compaction
-            max.compaction.lag.ms            none      Age that triggers a round
-            min.cleanable.dirty.ratio        0.5       Share that starts compaction
+            max.compaction.lag.ms            none      Age that forces a compaction
+            min.cleanable.dirty.ratio        0.5       Uncompacted share of the log that
+                                                       starts a compaction
             flush.policy                     commit*   When to fsync: commit, interval, os
-            flush.interval.ms                1000*     Time between fsyncs, with interval
+            flush.interval.ms                1000*     Time between fsyncs, if
+                                                       flush.policy is interval
             min.insync.replicas              1         In-sync replicas needed for writes
             max.message.bytes                broker's  Maximum record or Kafka batch size
             max.decompressed.message.bytes   none      Maximum uncompressed record size
             message.timestamp.type                     CreateTime (default), LogAppendTime
             message.timestamp.after.max.ms   3600000   How far ahead a timestamp may be
             message.timestamp.before.max.ms  none      How far behind a timestamp may be
-            message.timestamp.difference.max.ms        The default of both limits
+            message.timestamp.difference.max.ms        Default of the two limits above
             compression.types                all       Allowed codecs, comma-separated:
                                                        none, gzip, snappy, lz4, zstd
             compression.type                 none*     Codec of batches built by a broker
@@ -80,15 +83,18 @@ public final class TopicCommands implements Runnable {
             deduplication.window.records     off*      The same, within this many records
             key.schema.validation            none      Check keys: none, id, payload
             value.schema.validation          none      Check values: none, id, payload
-            schema.validation.subjects       topic     Subjects of valid ids: topic, any
+            schema.validation.subjects       topic     Accept schemas of the topic's own
+                                                       subjects (topic) or of all (any)
             remote.storage.enable            false     Upload records to the object store
             local.retention.ms               total     Local age limit of uploaded records
             local.retention.bytes            total     Local size limit per replica
-            remote.upload.interval.ms        300000    Longest wait for an upload
+            remote.upload.interval.ms        300000    Maximum time before new records
+                                                       are uploaded
             remote.log.copy.disable          false     Pause uploads
             remote.restore.source                      Set only by 'topic restore'
             errors.deadletterqueue.group.enable        Accept dead letters of share groups
             * The broker configuration can change this default for new topics.
+            'total' means the value of retention.ms or retention.bytes.
             Kafka's other settings are accepted only if they are harmless to ignore.""";
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -115,13 +121,19 @@ public final class TopicCommands implements Runnable {
                 "missing command: create, list, describe, alter, reassign, transfer-leader, trim, restore or delete");
     }
 
-    @Command(name = "create", mixinStandardHelpOptions = true, description = "Create a topic.", footer = SETTINGS_HELP)
+    @Command(
+            name = "create",
+            mixinStandardHelpOptions = true,
+            description = "Create one or more topics with the same options.",
+            footer = SETTINGS_HELP)
     static final class Create extends ClientCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
         @Parameters(
+                arity = "1..*",
                 paramLabel = "TOPIC",
-                description = "Topic name: 1 to " + TopicName.LENGTH_MAX + " characters from a-z A-Z 0-9 . _ -")
-        private String topic;
+                description =
+                        "Topic names, each with 1 to " + TopicName.LENGTH_MAX + " characters from a-z A-Z 0-9 . _ -")
+        private List<String> topics;
 
         @Option(
                 names = {"-p", "--partitions"},
@@ -133,8 +145,9 @@ public final class TopicCommands implements Runnable {
         @Option(
                 names = {"-r", "--replication-factor"},
                 paramLabel = "N",
-                description =
-                        "Number of replicas per partition. Default (also -1): 3, or the number of brokers if there are fewer.")
+                description = "Number of replicas per partition. Writes need a majority, so 3 replicas tolerate one"
+                        + " broker failure, and 2 tolerate none. Default (also -1): 3, or the number of brokers"
+                        + " if there are fewer.")
         private @Nullable Integer replicationFactor;
 
         @Option(names = "--assign", paramLabel = "PARTITION=BROKERS", description = ReplicaAssignmentParser.DESCRIPTION)
@@ -146,10 +159,10 @@ public final class TopicCommands implements Runnable {
                 description = "Set a topic setting. Can be repeated. The settings are listed below.")
         private Map<String, String> settings = new LinkedHashMap<>();
 
-        @Option(names = "--if-not-exists", description = "Do not fail if the topic already exists; leave it unchanged.")
+        @Option(names = "--if-not-exists", description = "Do not fail if a topic already exists; leave it unchanged.")
         private boolean ifNotExists;
 
-        @Option(names = "--json", description = "Print the topic as JSON.")
+        @Option(names = "--json", description = "Print each topic as one line of JSON.")
         private boolean json;
 
         Create(Console console) {
@@ -169,6 +182,10 @@ public final class TopicCommands implements Runnable {
 
         @Override
         protected void run(MillraceClient client) {
+            topics.forEach(topic -> create(client, topic));
+        }
+
+        private void create(MillraceClient client, String topic) {
             List<List<Integer>> assignment =
                     List.copyOf(parseAssignment(this, assign).values());
             int replicaCount = replicationFactor == null ? Admin.REPLICATION_FACTOR_DEFAULT : replicationFactor;
@@ -177,7 +194,7 @@ public final class TopicCommands implements Runnable {
                 NewTopic newTopic = new NewTopic(topic, count, replicaCount, assignment, settings);
                 TopicDescription created =
                         awaitLeaders(this, client, client.admin().createTopic(newTopic, LEADER_WAIT));
-                console.print(
+                console.report(
                         json
                                 ? toJson(created).line()
                                 : "created " + topic + ": "
@@ -192,14 +209,26 @@ public final class TopicCommands implements Runnable {
                 console.err().println("millrace: " + topic + " already exists");
                 if (json) {
                     TopicDescription existing = client.admin().describeTopic(topic);
-                    console.print(toJson(existing).line());
+                    console.report(toJson(existing).line());
                 }
             }
         }
     }
 
-    @Command(name = "list", mixinStandardHelpOptions = true, description = "List all topics.")
+    @Command(
+            name = "list",
+            mixinStandardHelpOptions = true,
+            description = {
+                "List all topics.",
+                "",
+                "On a terminal, print a table with each topic's partitions, replicas and size. In a pipe or a file,"
+                        + " print only the names. SIZE is the disk space of one replica of each partition,"
+                        + " or - if it is unknown."
+            })
     static final class ListAll extends ClientCommand {
+        /** Each size takes a request, so thousands of topics or an unresponsive leader could take minutes. */
+        private static final Duration SIZES_TIMEOUT = Duration.ofSeconds(5);
+
         @Option(names = "--internal", description = "Include internal topics.")
         private boolean internal;
 
@@ -213,11 +242,49 @@ public final class TopicCommands implements Runnable {
         @Override
         protected void run(MillraceClient client) {
             List<TopicDescription> topics = client.admin().listTopics(internal);
-            console.print(
-                    json
-                            ? JsonObject.of("topics", topics, TopicCommands::toJson)
-                                    .line()
-                            : topics.stream().map(topic -> topic.name() + "\n").collect(Collectors.joining()));
+            if (json) {
+                console.print(
+                        JsonObject.of("topics", topics, TopicCommands::toJson).line());
+            } else if (console.outIsTerminal()) {
+                printTable(client.admin(), topics);
+            } else {
+                console.print(topics.stream().map(topic -> topic.name() + "\n").collect(Collectors.joining()));
+            }
+        }
+
+        private void printTable(Admin admin, List<TopicDescription> topics) {
+            Table table = new Table("TOPIC", "PARTITIONS", "REPLICAS", "SIZE");
+            long startNanos = System.nanoTime();
+            boolean timedOut = false;
+            for (TopicDescription topic : topics) {
+                timedOut = System.nanoTime() - startNanos > SIZES_TIMEOUT.toNanos();
+                table.row(
+                        topic.name(),
+                        topic.partitions().size(),
+                        Describe.replicationFactor(topic),
+                        timedOut ? UNKNOWN : size(admin, topic.name()));
+            }
+            console.print(table.toString());
+            if (timedOut) {
+                console.warn(List.of("stopped reading sizes after " + SIZES_TIMEOUT.toSeconds()
+                        + " s; use 'millrace topic describe TOPIC' for the others"));
+            }
+        }
+
+        /** Adds up the sizes that the leaders report. A passive partition reports its size without waking. */
+        private static String size(Admin admin, String topic) {
+            try {
+                List<OptionalLong> sizes = admin.describeTopic(topic).partitions().stream()
+                        .map(PartitionDescription::sizeBytes)
+                        .toList();
+                return sizes.stream().allMatch(OptionalLong::isPresent)
+                        ? ByteSize.format(sizes.stream()
+                                .mapToLong(OptionalLong::getAsLong)
+                                .sum())
+                        : UNKNOWN;
+            } catch (MillraceException e) {
+                return UNKNOWN; // For example, the topic was deleted after it was listed.
+            }
         }
     }
 

@@ -22,7 +22,9 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "restore",
         mixinStandardHelpOptions = true,
-        description = "Copy a tiered topic of another cluster, with its offsets and schemas. It can be used at once.")
+        description = "Create a topic from the records that another cluster has uploaded to the object"
+                + " store, with their offsets and schemas. Clients can use the topic while the objects"
+                + " are being copied.")
 final class TopicRestoreCommand extends ClientCommand {
     @Parameters(
             arity = "0..1",
@@ -34,7 +36,8 @@ final class TopicRestoreCommand extends ClientCommand {
             names = "--from",
             paramLabel = "URL",
             required = true,
-            description = "The brokers' remote-storage.url, or the directory of a cluster or a topic in it.")
+            description = "Where to find the topic: the brokers' remote-storage.url, or the directory of one"
+                    + " cluster or one topic below that URL.")
     private String from = "";
 
     @Option(names = "--as", paramLabel = "NAME", description = "Name of the new topic. Default: the original name.")

@@ -60,7 +60,8 @@ public final class BackupCommands extends CommandGroup {
                 names = "--throttle",
                 paramLabel = "RATE",
                 converter = QuotaCommands.RateConverter.class,
-                description = "Uncompressed bytes per second, such as 20MiB. Default: no limit.")
+                description =
+                        "Copy at most this many uncompressed bytes per second, such as 20MiB. Default: no" + " limit.")
         private long bytesPerSecond = Long.MAX_VALUE;
 
         TransferCommand(Console console) {
@@ -96,10 +97,14 @@ public final class BackupCommands extends CommandGroup {
                 names = "--commit-pause",
                 converter = ConnectionOptions.DurationConverter.class,
                 paramLabel = "TIME",
-                description = "Longest pause of transaction commits, up to 30s. Default: 5s.")
+                description = "The backup briefly pauses transaction commits, so that it contains only whole"
+                        + " transactions. This is the time limit of that pause, up to 30s. Default: 5s.")
         private Duration commitPause = Duration.ofSeconds(5);
 
-        @Option(names = "--allow-partial-transactions", description = "Do not pause commits.")
+        @Option(
+                names = "--allow-partial-transactions",
+                description = "Do not pause transaction commits. The restore point can then contain only a part of a"
+                        + " transaction.")
         private boolean allowPartialTransactions;
 
         Create(Console console) {
@@ -133,7 +138,10 @@ public final class BackupCommands extends CommandGroup {
         @Option(names = "--from", required = true, paramLabel = "DIR|URL", description = LOCATION)
         private String location;
 
-        @Option(names = "--point", paramLabel = "N", description = "Restore point, from 1. Default: the latest.")
+        @Option(
+                names = "--point",
+                paramLabel = "N",
+                description = "Number of the restore point, as printed by 'backup list'. Default: the latest.")
         private @Nullable Integer point;
 
         RestorePoint open(BackupDirectory directory, Console console) throws IOException {
@@ -223,16 +231,20 @@ public final class BackupCommands extends CommandGroup {
         @Option(
                 names = "--until",
                 paramLabel = "TIME",
-                description = "End each partition before its first record after a time, such as 2026-11-21T08:30:00Z.")
+                description = "Restore up to this time, such as 2026-11-21T08:30:00Z. Each partition ends before its"
+                        + " first record with a later timestamp.")
         private @Nullable String until;
 
-        @Option(names = "--allow-partial-transactions", description = "Accept that --until can split transactions.")
+        @Option(
+                names = "--allow-partial-transactions",
+                description = "Accept that --until may restore only some of the records of a transaction.")
         private boolean allowPartialTransactions;
 
         @Option(
                 names = "--replication-factor",
                 paramLabel = "N",
-                description = "Replicas of all topics. Default: as in the backup, but at most one per broker.")
+                description = "Replication factor of all restored topics. Default: as in the backup, but at most one"
+                        + " per broker.")
         private int replicationFactor;
 
         @Option(names = "--skip-security", description = "Do not restore users, ACLs and quotas.")

@@ -42,8 +42,8 @@ public final class MirrorCommand extends ClientCommand {
 
     @Option(
             names = "--cutover",
-            description = "Copy the rest, compare counts and checksums, copy the final offsets, and "
-                    + "exit. First stop the source's clients and the running mirror.")
+            description = "Finish the migration: copy the remaining records, compare counts and checksums, copy"
+                    + " the final offsets, and exit. First stop the source's clients and the running mirror.")
     boolean cutover;
 
     @Option(

@@ -29,16 +29,21 @@ public final class MirrorOptions {
     @Option(
             names = "--replication-factor",
             paramLabel = "N",
-            description = "Replicas of new topics. Default: that of the target cluster.")
+            description = "Replication factor of the topics that are created in the target cluster. Default: the"
+                    + " target cluster's default, not the source topic's value.")
     int replicationFactor = Admin.REPLICATION_FACTOR_DEFAULT;
 
     @Option(
             names = "--acls",
-            description = "Also copy the ACLs of the copied topics, and of all groups and transactional ids."
-                    + " For a migration, rights to change a topic follow at the cutover.")
+            description = "Also copy the ACLs of the copied topics, and of all groups and transactional ids. In"
+                    + " a migration, the copied ACLs of a topic allow only reading and describing until the"
+                    + " cutover.")
     boolean acls;
 
-    @Option(names = "--schema-registry", paramLabel = "URL", description = "Also copy this registry, with its ids.")
+    @Option(
+            names = "--schema-registry",
+            paramLabel = "URL",
+            description = "Also copy the schemas of this schema registry. They keep their ids.")
     @Nullable URI registry;
 
     @Option(

@@ -56,7 +56,8 @@ public final class DeadLetterCommands extends CommandGroup {
     @Command(
             name = "list",
             mixinStandardHelpOptions = true,
-            description = "List the dead letters of routes, or those of a group that were neither redriven nor purged.")
+            description = "List a topic's dead letters. With --group, list those of that share group that have"
+                    + " not been redriven or purged. Without it, list the records that routes could not copy.")
     static final class ListAll extends ClientCommand {
         private static final int LIMIT_MAX = 10_000;
 
@@ -66,7 +67,8 @@ public final class DeadLetterCommands extends CommandGroup {
         @Option(
                 names = {"-g", "--group"},
                 paramLabel = "GROUP",
-                description = "Share group that failed to process the messages. Omit it for those of routes.")
+                description = "Share group that failed to process the messages. Omit it to list the dead letters of"
+                        + " routes.")
         private String group = "";
 
         @Option(names = "--limit", paramLabel = "N", description = "List at most N dead letters. Default: 100.")

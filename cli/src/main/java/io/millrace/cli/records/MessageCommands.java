@@ -34,7 +34,7 @@ import picocli.CommandLine.Parameters;
         name = "message",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description = "Find out where a message is.")
+        description = "Trace a message through its replicas, consumer groups and queues.")
 public final class MessageCommands extends CommandGroup {
     private static final int PREVIEW_BYTES_MAX = 200;
     private static final int TRACED_BYTES_MAX = 16 << 10;
@@ -47,7 +47,8 @@ public final class MessageCommands extends CommandGroup {
             name = "trace",
             mixinStandardHelpOptions = true,
             description = {
-                "Show the replicas, the transaction and the groups of one message.",
+                "Show which replicas store a message, the state of its transaction, and which groups"
+                        + " have consumed it.",
                 "",
                 "Select it with --partition and --offset, or with --key. The exit status is 1 if it is not found."
             })

@@ -114,7 +114,11 @@ public final class ProduceCommand implements Callable<Integer> {
             description = "Encode JSON values with the latest schema of this subject.")
     private @Nullable String subject;
 
-    @Option(names = "--message", paramLabel = "NAME", description = "Protobuf message of --schema. Default: the first.")
+    @Option(
+            names = "--message",
+            paramLabel = "NAME",
+            description =
+                    "The message type to use if --schema is a Protobuf schema. Default: its first message" + " type.")
     private String messageName = "";
 
     private @Nullable SchemaCodec codec;

@@ -47,7 +47,11 @@ public final class QueueConsumeCommand extends ClientCommand {
             description = "Output format, as for 'millrace consume'. Default: value.")
     private String format = "value";
 
-    @Option(names = "--reject", paramLabel = "REASON", description = "Make the messages dead letters instead.")
+    @Option(
+            names = "--reject",
+            paramLabel = "REASON",
+            description = "Reject the messages with this reason instead of acknowledging them. They become dead"
+                    + " letters.")
     private @Nullable String rejectReason;
 
     public QueueConsumeCommand(Console console) {

@@ -29,7 +29,8 @@ import picocli.CommandLine.Parameters;
         name = "scheduled",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description = "List, show and cancel delayed messages and half messages.")
+        description = "List, show and cancel delayed messages and half messages. A half message is held"
+                + " until its producer commits it or rolls it back.")
 public final class ScheduledCommands extends CommandGroup {
     public static CommandLine commandLine(Console console) {
         return new CommandLine(new ScheduledCommands())
@@ -41,7 +42,8 @@ public final class ScheduledCommands extends CommandGroup {
     @Command(
             name = "list",
             mixinStandardHelpOptions = true,
-            description = "List the unfinished messages of a topic, in the order in which they were stored.")
+            description = "List the messages that are waiting for delivery to a topic, in the order in which"
+                    + " they were stored.")
     static final class ListAll extends ClientCommand {
         private static final int LIMIT_MAX = 100_000;
 
@@ -85,13 +87,16 @@ public final class ScheduledCommands extends CommandGroup {
     @Command(
             name = "show",
             mixinStandardHelpOptions = true,
-            description = "Show the state of a message, and its record while it is unfinished.")
+            description = "Show the state of a scheduled message. If it is still waiting for delivery, also show"
+                    + " its record.")
     static final class Show extends ClientCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
         @Parameters(paramLabel = "ID", description = "Message id.")
         private String id;
 
-        @Option(names = "--no-record", description = "Omit the record, which requires the right to read the topic.")
+        @Option(
+                names = "--no-record",
+                description = "Show only the state. Use this if you are not allowed to read the topic.")
         private boolean noRecord;
 
         @Mixin

@@ -1,5 +1,6 @@
 package io.millrace.cli.schema;
 
+import java.lang.reflect.Type;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
@@ -79,7 +80,8 @@ public final class SchemaCommands extends CommandGroup {
         @Option(
                 names = "--reference",
                 paramLabel = "NAME=SUBJECT[:VERSION]",
-                description = "The schema of an Avro type, a Protobuf import or a JSON $ref. Repeatable.")
+                description = "A registered schema that this schema refers to. NAME is the Avro type, the Protobuf"
+                        + " import or the JSON $ref. Repeatable.")
         private Map<String, String> references = new LinkedHashMap<>();
 
         FileCommand(Console console) {
@@ -215,7 +217,10 @@ public final class SchemaCommands extends CommandGroup {
         @Parameters(index = "1", arity = "0..1", paramLabel = "VERSION", description = "Version. Default: all.")
         private @Nullable String version;
 
-        @Option(names = "--permanent", description = "Remove soft-deleted versions. Their records become unreadable.")
+        @Option(
+                names = "--permanent",
+                description = "Remove soft-deleted versions. Records that were written with them can no longer be"
+                        + " decoded.")
         private boolean permanent;
 
         Delete(Console console) {
@@ -245,10 +250,14 @@ public final class SchemaCommands extends CommandGroup {
                 })
         private Map<String, String> changes = new LinkedHashMap<>();
 
-        @Option(names = "--reset", paramLabel = "NAME", description = "Reset mode, or compatibility with normalize.")
+        @Option(
+                names = "--reset",
+                paramLabel = "NAME",
+                description = "Reset 'mode' or 'compatibility' to its default. Resetting 'compatibility' also resets"
+                        + " 'normalize'.")
         private List<String> reset = List.of();
 
-        @Option(names = "--force", description = "Allow mode=IMPORT although versions exist.")
+        @Option(names = "--force", description = "Allow mode=IMPORT even if schemas are already registered.")
         private boolean force;
 
         Configure(Console console) {

@@ -65,10 +65,15 @@ public final class AclCommands extends CommandGroup {
         @Option(names = "--operation", paramLabel = "OPERATION", split = ",", description = "all, " + OPERATIONS + ".")
         private List<Operation> operations = new ArrayList<>();
 
-        @Option(names = "--producer", description = "Short for write on the topics, subjects and transactional ids.")
+        @Option(
+                names = "--producer",
+                description =
+                        "Shorthand for the write operation on the given topics, subjects and transactional" + " ids.")
         private boolean producer;
 
-        @Option(names = "--consumer", description = "Short for read on the topics, subjects and groups.")
+        @Option(
+                names = "--consumer",
+                description = "Shorthand for the read operation on the given topics, subjects and groups.")
         private boolean consumer;
 
         @Mixin

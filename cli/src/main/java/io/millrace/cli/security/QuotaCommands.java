@@ -101,7 +101,8 @@ public final class QuotaCommands extends CommandGroup {
     @Command(
             name = "set",
             mixinStandardHelpOptions = true,
-            description = "Set limits, and keep the quota's other limits. A client that exceeds a rate is slowed down.",
+            description = "Set the limits of a user or a client id. Limits that you omit stay unchanged. A"
+                    + " client that exceeds a rate is slowed down.",
             footer = {
                 "",
                 "Examples:",
@@ -124,13 +125,17 @@ public final class QuotaCommands extends CommandGroup {
                 description = "Fetched bytes per second.")
         private @Nullable Long fetch;
 
-        @Option(names = "--connections", paramLabel = "N", description = "Connections to the client port.")
+        @Option(
+                names = "--connections",
+                paramLabel = "N",
+                description = "Maximum number of connections to each broker's client port.")
         private @Nullable Integer connections;
 
         @Option(
                 names = "--request-percentage",
                 paramLabel = "PERCENT",
-                description = "Thread time of Kafka requests. 100 is one thread.")
+                description = "Time that a broker may spend on the client's Kafka requests, as a percentage of one"
+                        + " thread.")
         private @Nullable Double percentage;
 
         @Option(

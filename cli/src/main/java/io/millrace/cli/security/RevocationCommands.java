@@ -25,7 +25,11 @@ final class RevocationCommands {
         @Parameters(arity = "0..1", paramLabel = "FILE", description = "The certificate, in PEM format.")
         private @Nullable Path file;
 
-        @Option(names = "--serial", paramLabel = "HEX", description = "A serial number of any issuer, instead of FILE.")
+        @Option(
+                names = "--serial",
+                paramLabel = "HEX",
+                description = "Select the certificate by its serial number instead of FILE. This matches"
+                        + " certificates of any issuer.")
         private @Nullable String serial;
 
         @SuppressWarnings("NullAway.Init") // Set by validate.

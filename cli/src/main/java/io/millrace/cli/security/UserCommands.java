@@ -71,7 +71,7 @@ public final class UserCommands extends CommandGroup {
     @Command(
             name = "create",
             mixinStandardHelpOptions = true,
-            description = "Create a user. It may do nothing until an ACL allows it.",
+            description = "Create a user. It has no permissions until you add ACLs.",
             footer = {
                 "",
                 "Examples:",

@@ -13,7 +13,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "whoami",
         mixinStandardHelpOptions = true,
-        description = "Show the principal as which the cluster authenticates this client.",
+        description = "Show the principal that this client is authenticated as.",
         footer = {"", "Example:", "  millrace whoami -b broker-1:9092 --tls-ca ca.pem --user alice"})
 public final class WhoAmICommand extends ClientCommand {
     @Option(names = "--json", description = "Print JSON instead of text.")

@@ -15,7 +15,8 @@ import picocli.CommandLine.Parameters;
         name = "replay",
         mixinStandardHelpOptions = true,
         description = {
-            "Write the export of a failback to the primary.",
+            "Recover the records that a failover lost: write the file that 'standby failback'"
+                    + " exported to the current primary.",
             "",
             "Only what the primary lacks is written, so the command can be repeated. Records keep their"
                     + " partitions, order and timestamps, with new offsets."

@@ -22,8 +22,8 @@ abstract class StandbyCommand extends ClientCommand {
     @Option(
             names = "--from-config",
             paramLabel = "FILE",
-            description = "Kafka client properties for the other cluster, such as "
-                    + "TLS and SASL. A Millrace needs a super user.")
+            description = "Kafka client properties for the other cluster, such as TLS and SASL. For a Millrace"
+                    + " cluster, use the credentials of a super user.")
     private @Nullable Path config;
 
     @Option(

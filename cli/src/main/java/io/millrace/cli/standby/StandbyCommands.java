@@ -25,7 +25,7 @@ import picocli.CommandLine.Option;
         name = "standby",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description = "Keep a copy of a cluster, and switch between the two.")
+        description = "Run a read-only copy of a cluster for disaster recovery, and switch or fail over to" + " it.")
 public final class StandbyCommands extends CommandGroup {
 
     public static CommandLine commandLine(Console console) {
@@ -45,9 +45,10 @@ public final class StandbyCommands extends CommandGroup {
             description = {
                 "Make this cluster a read-only copy of another, and keep it up to date.",
                 "",
-                "The cluster must have no topics at first. The copier runs until it is "
-                        + "stopped. If a second one starts, the first waits as a spare. The filters,"
-                        + " --acls and --schema-registry apply only to a Kafka."
+                "At the first start, this cluster must have no topics. The command runs the copier,"
+                        + " which copies until you stop it. If you start a second copier, the first waits and"
+                        + " takes over if the second fails. --topics, --groups, --subjects, --acls and"
+                        + " --schema-registry apply only if the primary is a Kafka cluster."
             },
             footer = {"", "Example:", "  millrace standby start --from east-1:9092 -b west-1:9092"})
     static final class StartCommand extends StandbyCommand {
@@ -57,7 +58,8 @@ public final class StandbyCommands extends CommandGroup {
 
         @Option(
                 names = "--wait",
-                description = "For a service: never exit, and copy whenever this cluster is a standby.")
+                description = "Keep running while this cluster is not a standby, and copy whenever it is one. Use"
+                        + " this to run the copier as a service.")
         private boolean waits;
 
         @Option(
@@ -85,10 +87,12 @@ public final class StandbyCommands extends CommandGroup {
             name = "promote",
             mixinStandardHelpOptions = true,
             description = {
-                "Make this standby the primary, without losing a record.",
+                "Make this standby the primary in a planned switch. The primary must be reachable, and"
+                        + " no record is lost.",
                 "",
-                "The primary becomes read-only first, and its open transactions are aborted. For a "
-                        + "Kafka, stop its producers, and repeat the options of 'standby start'."
+                "The primary becomes read-only first, and its open transactions are aborted. If the"
+                        + " primary is a Kafka cluster, stop its producers yourself, and repeat the options of"
+                        + " 'standby start'."
             })
     static final class Promote extends StandbyCommand {
         @Mixin
@@ -116,25 +120,29 @@ public final class StandbyCommands extends CommandGroup {
             name = "failover",
             mixinStandardHelpOptions = true,
             description = {
-                "Make this standby the primary, without the old one.",
+                "Make this standby the primary after the primary has failed. The newest records can be" + " lost.",
                 "",
-                "It returns to the newest complete checkpoint, so each transaction is whole or absent. "
-                        + "Records that were not copied yet are missing. The old primary accepts writes "
-                        + "until this command, a running copier or a failback reaches it."
+                "The standby returns to its newest complete checkpoint, a consistent snapshot of the"
+                        + " primary's group offsets and transactions. Transactions that committed later are"
+                        + " discarded, so that none is partly visible. Records that were not copied yet are"
+                        + " missing. The old primary accepts writes until this command, a running copier or a"
+                        + " failback reaches it."
             })
     static final class FailoverCommand extends StandbyCommand {
         @Option(
                 names = "--offset-gap",
                 paramLabel = "N",
-                description =
-                        "Offsets that each partition skips, beyond the largest known lag. It must exceed the records"
-                                + " that only the old primary has in any partition. Default: 1000000000.")
+                description = "Number of offsets that each partition skips, in addition to the largest known lag. A"
+                        + " consumer may have read further on the old primary than was copied, and would miss new"
+                        + " records at those offsets. The gap must exceed the number of uncopied records in any"
+                        + " partition. Default: 1000000000.")
         private long offsetGap = 1_000_000_000;
 
         @Option(
                 names = "--drop-topic",
                 paramLabel = "TOPIC",
-                description = "Delete this copy, because one of its partitions has no leader. Can be repeated.")
+                description = "Delete this topic from the standby. Use it if one of its partitions has permanently"
+                        + " lost its leader, which blocks the failover. Can be repeated.")
         private Set<String> dropped = new HashSet<>();
 
         @Option(
@@ -182,14 +190,15 @@ public final class StandbyCommands extends CommandGroup {
             footer = {
                 "",
                 "Example:",
-                "  millrace standby failback --from west-1:9092 -b east-1:9092 --export lost.jsonl"
+                "  millrace standby failback --from west-1:9092 -b east-1:9092 \\",
+                "      --export lost.jsonl"
             })
     static final class FailbackCommand extends StandbyCommand {
         @Option(
                 names = "--export",
                 paramLabel = "FILE",
-                description =
-                        "A new file for what only this cluster has; see 'standby replay'. Required if there is any.")
+                description = "Save the records, delayed messages and schemas that only this cluster has in this new"
+                        + " file, for 'standby replay'. Required if there are any.")
         private @Nullable Path file;
 
         FailbackCommand(Console console) {
@@ -209,8 +218,8 @@ public final class StandbyCommands extends CommandGroup {
     static final class Resume extends StandbyCommand {
         @Option(
                 names = "--force",
-                description = "Do not ask the other cluster, because it is lost. If it "
-                        + "has become a primary, both accept writes.")
+                description = "Do not check the role of the other cluster. Use this only if that cluster is lost: if"
+                        + " it has become a primary, both clusters will accept writes.")
         private boolean force;
 
         Resume(Console console) {

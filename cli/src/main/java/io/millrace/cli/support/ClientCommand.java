@@ -31,21 +31,10 @@ public abstract class ClientCommand implements Runnable {
 
     @Override
     public final void run() {
-        rejectOptionsOfParents();
         validate();
         builder = connection.builder(console);
         try (MillraceClient client = ConnectionOptions.build(builder)) {
             run(client);
-        }
-    }
-
-    /** In {@code cluster -b HOST features upgrade}, the option would be ignored and another cluster changed. */
-    private void rejectOptionsOfParents() {
-        for (CommandSpec parent = spec.parent(); parent != null; parent = parent.parent()) {
-            if (parent.userObject() instanceof ClientCommand
-                    && !parent.commandLine().getParseResult().matchedOptions().isEmpty()) {
-                throw usageError("options must follow the whole command '" + spec.qualifiedName() + "'");
-            }
         }
     }
 

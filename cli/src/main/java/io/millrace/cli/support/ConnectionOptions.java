@@ -88,6 +88,7 @@ public final class ConnectionOptions {
 
     /** Returns a builder with these options. It may prompt for a password. */
     MillraceClient.Builder builder(Console console) {
+        rejectOptionsOfParents();
         Target target = target(console.environment());
         target.security().problem().ifPresent(problem -> {
             throw new ParameterException(command.commandLine(), problem);
@@ -110,6 +111,20 @@ public final class ConnectionOptions {
             return builder;
         } catch (IllegalArgumentException e) {
             throw new CliException(String.valueOf(e.getMessage()));
+        }
+    }
+
+    /**
+     * Rejects options that a parent command has consumed. In {@code cluster --json -b HOST features upgrade}, both
+     * belong to {@code cluster}, so the subcommand would ignore the address and change another cluster.
+     */
+    private void rejectOptionsOfParents() {
+        for (CommandSpec parent = command.parent(); parent != null; parent = parent.parent()) {
+            if (!parent.commandLine().getParseResult().matchedOptions().isEmpty()) {
+                throw new ParameterException(
+                        command.commandLine(),
+                        "options must follow the whole command '" + command.qualifiedName() + "'");
+            }
         }
     }
 

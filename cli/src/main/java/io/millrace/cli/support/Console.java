@@ -20,6 +20,7 @@ import java.util.function.Function;
  * @param out unbuffered standard output
  * @param err standard error, for human-readable text
  * @param environment the environment variables
+ * @param outIsTerminal whether {@code out} is a terminal
  * @param errIsTerminal whether {@code err} is a terminal
  * @param passwordPrompt shows a prompt and reads a line without echo; its result is empty if there is no terminal
  */
@@ -28,17 +29,18 @@ public record Console(
         OutputStream out,
         PrintStream err,
         Map<String, String> environment,
+        boolean outIsTerminal,
         boolean errIsTerminal,
         Function<String, Optional<String>> passwordPrompt)
         implements CopyListener {
-    /** Creates a console that cannot prompt for passwords. */
+    /** Creates a console that cannot prompt for passwords, and whose standard output is not a terminal. */
     public Console(
             InputStream in, OutputStream out, PrintStream err, Map<String, String> environment, boolean errIsTerminal) {
-        this(in, out, err, environment, errIsTerminal, prompt -> Optional.empty());
+        this(in, out, err, environment, false, errIsTerminal, prompt -> Optional.empty());
     }
 
     /**
-     * Returns the console of this process. The launcher passes in whether stderr is a terminal, because Java 17 cannot
+     * Returns the console of this process. The launcher passes in which streams are terminals, because Java 17 cannot
      * detect that.
      */
     public static Console ofProcess() {
@@ -47,6 +49,7 @@ public record Console(
                 new FileOutputStream(FileDescriptor.out),
                 new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8),
                 System.getenv(),
+                Boolean.getBoolean("millrace.stdout.terminal"),
                 Boolean.getBoolean("millrace.stderr.terminal"),
                 prompt -> Optional.ofNullable(System.console())
                         .map(terminal -> terminal.readPassword("%s", prompt))

@@ -20,6 +20,7 @@ import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.io.InputStream;
 import java.io.PrintStream;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -30,6 +31,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterAll;
@@ -101,12 +103,49 @@ class CliWithBrokersTest {
         assertThat(described.replicationFactor()).isEqualTo(2);
         assertThat(described.warnings()).hasSize(1);
         assertThat(cli("topic describe shrunk").out()).contains("replication factor 2 to 3\n");
+        String remedy = "millrace topic reassign shrunk --replication-factor 3";
+        assertThat(described.warnings().get(0)).contains(remedy);
+        assertThat(cli("cluster status").out()).contains(WARNING, remedy);
 
         assertThat(cli("topic reassign shrunk --replication-factor 3").err()).doesNotContain(WARNING);
         awaitTopic("shrunk", "/partitions/0/replicas", 3);
         Output restored = cli("topic describe shrunk");
         assertThat(restored.out()).contains("replication factor 3\n");
         assertThat(restored.err()).isEmpty();
+        assertThat(cli("cluster status").out()).doesNotContain(remedy);
+    }
+
+    @Test
+    void mirrorAndRestoreWarnOfTwoReplicas(@TempDir Path backup) {
+        try (EmbeddedCluster source = EmbeddedCluster.start(1)) {
+            cli("topic create mirrored saved -p 1 -b " + source.bootstrap());
+            cli("backup create --to " + backup + " -b " + source.bootstrap());
+
+            assertThat(cli("backup restore --topic saved --replication-factor 2 --from " + backup)
+                            .err())
+                    .contains("saved-0: " + WARNING);
+            assertThat(cli("mirror --cutover --topics mirrored --replication-factor 2 --from " + source.bootstrap())
+                            .err())
+                    .contains("mirrored-0: " + WARNING);
+        }
+    }
+
+    @Test
+    void topicListShowsPartitionsReplicasAndSizeOnlyOnATerminal() {
+        cli("topic create Sized -p 2");
+        produce("Sized -p 0", "x".repeat(10 * 1024));
+        produce("Sized -p 1", "x".repeat(20 * 1024));
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        Console terminal = new Console(
+                InputStream.nullInputStream(), out, System.err, Map.of(), true, true, prompt -> Optional.empty());
+
+        assertThat(MillraceCli.run(terminal, "-b", cluster.bootstrap(), "topic", "list"))
+                .isZero();
+
+        assertThat(out.toString(UTF_8))
+                .containsPattern("^TOPIC +PARTITIONS +REPLICAS +SIZE\n")
+                .containsPattern("\nSized +2 +3 +30\\.\\d KiB\n");
+        assertThat(cli("topic list").out().lines()).contains("Sized");
     }
 
     @Test

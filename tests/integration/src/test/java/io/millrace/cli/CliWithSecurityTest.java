@@ -205,6 +205,7 @@ class CliWithSecurityTest {
                 new PrintStream(out, true, UTF_8),
                 Map.of("XDG_CONFIG_HOME", configHome.toString()),
                 false,
+                false,
                 prompt -> Optional.of(TYPED_PASSWORD));
         int status = MillraceCli.run(console, command.split(" "));
         assertThat(status).as("%s: %s", command, out.toString(UTF_8)).isEqualTo(expectedStatus);

@@ -367,6 +367,7 @@ class NamedListenersTest {
                 new PrintStream(out, true, StandardCharsets.UTF_8),
                 Map.of("XDG_CONFIG_HOME", directory.toString()),
                 false,
+                false,
                 prompt -> Optional.of(PASSWORD));
         int status = MillraceCli.run(console, (command + " --user admin --sasl-plaintext").split(" "));
         assertThat(status).as("%s", out).isZero();
