@@ -32,9 +32,9 @@ updates:
         update-types: [version-update:semver-major]
       # The broker and the mirror use Kafka's internals (decisions 046 and 058).
       - dependency-name: org.apache.kafka:*
-      # ConsoleFiles names the same versions.
-      - dependency-name: org.webjars.npm:*
-      - dependency-name: org.mvnpm:*
+      # CVE-2026-22028 affects these releases.
+      - dependency-name: org.webjars.npm:preact
+        versions: ["[10.26.5,10.26.10)", "[10.27.0,10.27.3)", "[10.28.0,10.28.2)"]
 
   - package-ecosystem: npm
     directories: [/.ci/eslint, /tests/cluster/console, /tests/cluster/kafka, /tests/cluster/schemas, /samples/node]

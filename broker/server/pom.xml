@@ -138,11 +138,12 @@
       <groupId>org.scala-lang</groupId>
       <artifactId>scala-library</artifactId>
     </dependency>
-    <!-- The libraries of the web console. ConsoleFiles names the same versions. -->
+    <!-- The libraries of the web console, which ConsoleFiles serves. -->
     <dependency>
       <groupId>org.webjars.npm</groupId>
       <artifactId>preact</artifactId>
-      <version>10.28.0</version>
+      <!-- 10.26.5 to 10.28.1 have CVE-2026-22028. Use 10.28.2 or later once its WebJar is available. -->
+      <version>10.26.4</version>
       <scope>runtime</scope>
     </dependency>
     <dependency>
@@ -158,9 +159,10 @@
       <scope>runtime</scope>
     </dependency>
     <dependency>
-      <groupId>org.webjars.npm</groupId>
+      <groupId>org.mvnpm</groupId>
       <artifactId>diff</artifactId>
-      <version>5.1.0</version>
+      <!-- CVE-2026-24001 is fixed in 4.0.4, 5.2.2 and 8.0.3. -->
+      <version>4.0.4</version>
       <scope>runtime</scope>
     </dependency>
     <dependency>

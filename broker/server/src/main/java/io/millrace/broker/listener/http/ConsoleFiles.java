@@ -13,6 +13,7 @@ import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Properties;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -22,15 +23,15 @@ final class ConsoleFiles {
     private static final String ROOT = "/io/millrace/broker";
     private static final Pattern OWN_FILE = Pattern.compile("/console(/pages)?/[a-z-]{1,30}\\.(js|css|svg)");
 
-    /** The resources whose names differ from their paths. The versions are those in {@code pom.xml}. */
+    /** The resources whose names differ from their paths. */
     static final Map<String, String> ALIASES = Map.of(
             "/", ROOT + "/console/index.html",
-            "/console/lib/preact.js", "/META-INF/resources/webjars/preact/10.28.0/dist/preact.module.js",
-            "/console/lib/hooks.js", "/META-INF/resources/webjars/preact/10.28.0/hooks/dist/hooks.module.js",
-            "/console/lib/diff.js", "/META-INF/resources/webjars/diff/5.1.0/lib/index.es6.js",
-            "/console/lib/htm.js", "/META-INF/resources/_static/htm/3.1.1/dist/htm.module.js",
-            "/console/lib/uplot.js", "/META-INF/resources/webjars/uplot/1.6.30/dist/uPlot.esm.js",
-            "/console/lib/uplot.css", "/META-INF/resources/webjars/uplot/1.6.30/dist/uPlot.min.css");
+            "/console/lib/preact.js", webJar("preact", "dist/preact.module.js"),
+            "/console/lib/hooks.js", webJar("preact", "hooks/dist/hooks.module.js"),
+            "/console/lib/diff.js", mvnpm("diff", "lib/index.es6.js"),
+            "/console/lib/htm.js", mvnpm("htm", "dist/htm.module.js"),
+            "/console/lib/uplot.js", webJar("uplot", "dist/uPlot.esm.js"),
+            "/console/lib/uplot.css", webJar("uplot", "dist/uPlot.min.css"));
 
     private static final Map<String, String> TYPES = Map.of(
             "html", "text/html; charset=utf-8",
@@ -64,6 +65,31 @@ final class ConsoleFiles {
                 ? Optional.ofNullable(
                         cache.computeIfAbsent(ALIASES.getOrDefault(path, ROOT + path), ConsoleFiles::load))
                 : Optional.empty();
+    }
+
+    private static String webJar(String library, String file) {
+        return "/META-INF/resources/webjars/" + library + "/" + version("org.webjars.npm", library) + "/" + file;
+    }
+
+    private static String mvnpm(String library, String file) {
+        return "/META-INF/resources/_static/" + library + "/" + version("org.mvnpm", library) + "/" + file;
+    }
+
+    /**
+     * Reads a library's version from its jar, so that an update changes only {@code pom.xml}. An application that
+     * embeds the broker may exclude the jar. The version is then empty, and the library's files are not found.
+     */
+    private static String version(String group, String artifact) {
+        Properties properties = new Properties();
+        try (InputStream in = ConsoleFiles.class.getResourceAsStream(
+                "/META-INF/maven/" + group + "/" + artifact + "/pom.properties")) {
+            if (in != null) {
+                properties.load(in);
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return properties.getProperty("version", "");
     }
 
     private static @Nullable HttpResponse load(String resource) {

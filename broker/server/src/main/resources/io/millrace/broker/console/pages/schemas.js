@@ -122,10 +122,28 @@ function Comparison({ subject, version, base, schema }) {
 const linesOf = schema => schema.references.map(one => `// ${one.name}: ${one.subject}, version ${one.version}`)
   .concat(pretty(schema).trimEnd().split('\n'));
 
+/**
+ * Compares two lists of lines, or returns null if that could freeze the page. jsdiff 4 has no maxEditLength option, so
+ * the comparator ends the search: finding n changes takes at most about n² / 2 comparisons of unequal lines.
+ */
+function boundedDiff(before, after) {
+  if (Math.max(before.length, after.length) > COMPARED_LINES_MAX) return null;
+  if (Math.abs(before.length - after.length) > CHANGED_LINES_MAX) return null;
+  let mismatches = 0;
+  function comparator(left, right) {
+    if (left !== right && ++mismatches > CHANGED_LINES_MAX ** 2 / 2) throw new RangeError('too many changes');
+    return left === right;
+  }
+  try {
+    return diffArrays(before, after, { comparator });
+  } catch (error) {
+    if (error instanceof RangeError) return null;
+    throw error;
+  }
+}
+
 function differences(older, newer) {
-  const [before, after] = [older, newer].map(linesOf);
-  const parts = Math.max(before.length, after.length) <= COMPARED_LINES_MAX
-    && diffArrays(before, after, { maxEditLength: CHANGED_LINES_MAX });
+  const parts = boundedDiff(linesOf(older), linesOf(newer));
   if (!parts) {
     return html`<${Empty}>These versions are too long or too different. Compare the output of: millrace schema get<//>`;
   }
