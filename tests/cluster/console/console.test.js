@@ -134,6 +134,13 @@ test('the cookie is protected, and is not enough for a request', async () => {
   assert.equal(await status({ 'X-CSRF-Token': token }), 404);
 });
 
+test('the form for a new topic warns of two replicas', async () => {
+  await click('Create topic');
+  await see(/2 replicas tolerate no broker failure.*--replication-factor 3/, dialog());
+  await click('Close');
+  await gone(dialog());
+});
+
 test('a topic can be created, configured and found with the keyboard', async () => {
   await perform('Create topic', { 'Name': TOPIC, 'Replication factor': '3' });
   await see('No messages found.');
@@ -248,6 +255,28 @@ test('the message browser pages, seeks, filters and tails', async () => {
   await see('just now');
 });
 
+test('the list of topics shows their sizes', async () => {
+  await follow('Topics');
+  await see(/^[\d.]+ KiB$/, row(TOPIC).filter({ hasNotText: '.dlq' }));
+});
+
+test('a topic shows only its own groups and queues, with their lag in this topic', async () => {
+  const group = `both-${RUN}`, queue = `waiting-${RUN}`;
+  const offsets = [{ topic: TOPIC, partition: 1, offset: 120 }, { topic: 'quickstart', offset: 0 }];
+  grpc('GroupService/CommitOffsets', { group, offsets });
+  grpc('QueueService/ResetShareGroup', { group: queue, partitions: [{ topic: TOPIC }], offset: 23 });
+  await open(`topics/${TOPIC}`);
+  await follow('Consumers');
+  await see(group, region('Consumer groups'));
+  await see(/^0$/, row(group).getByRole('cell').last());
+  await see(queue, region('Queues'));
+  await see(/^97$/, row(queue));
+  await gone(page.getByText('Still checking'));
+  assert.equal(await row('lagging').count(), 0);
+  await follow(queue);
+  await see('Start offset');
+});
+
 test('a group shows its lag, and resets offsets only after a preview', async () => {
   const committed = () =>
     grpc('GroupService/FetchOffsets', { group: GROUP }).offsets.find(one => one.partition === 1).offset;
@@ -359,6 +388,18 @@ test('a subject shows its compatibility level, its references and the changes be
   assert.equal(await page.locator('del').count(), 0);
   await follow(`region-${RUN}, version 1`);
   await see(/^Schema \d/, region('Referenced by'));
+});
+
+test('versions with too many changes are not compared', async () => {
+  const subject = `rewritten-${RUN}`;
+  for (const prefix of ['A', 'B']) {
+    const symbols = Array.from({ length: 1000 }, (_, i) => prefix + i);
+    const text = JSON.stringify({ type: 'enum', name: 'Code', symbols, default: symbols[0] });
+    grpc('SchemaService/RegisterSchema', { subject, schema: { text } });
+  }
+  await follow('Schemas');
+  await follow(subject);
+  await see('too long or too different');
 });
 
 test('a scheduled message can be cancelled', async () => {

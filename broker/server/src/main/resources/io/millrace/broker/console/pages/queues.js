@@ -1,15 +1,13 @@
 import { useRef, useState } from '../lib/hooks.js';
 import { change, get, query, useLoad } from '../api.js';
 import { count, duration, plural, sentence, sum, time } from '../format.js';
+import { totalColumn, withTotals } from '../measure.js';
 import { excerpt, RecordView } from '../record.js';
 import {
   Action, badge, Card, CloseButton, Dialog, Empty, Facts, go, html, link, loaded, Page, partitionLink, Settings, Table,
   Tabs, traceLink,
 } from '../ui.js';
 import { ResetOffsets } from './groups.js';
-
-const MEASURED_MAX = 20;
-const MEASURE_MILLIS = 1000;
 
 const stateOf = group => group.paused ? 'PAUSED' : 'ACTIVE';
 const oldestAge = ({ oldestAgeMillis: millis, oldestAgeIsLowerBound }) =>
@@ -18,30 +16,16 @@ const oldestAge = ({ oldestAgeMillis: millis, oldestAgeIsLowerBound }) =>
 export const Queues = ({ path: [group, tab = 'progress'] }) =>
   group ? html`<${Queue} group=${group} tab=${tab} />` : html`<${QueueList} />`;
 
-/** Updates the totals of a limited number of groups, one at a time. The least recently measured ones go first. */
-async function measure(groups) {
-  const deadline = performance.now() + MEASURE_MILLIS;
-  for (const one of groups.toSorted((a, b) => a.measuredAt - b.measuredAt).slice(0, MEASURED_MAX)) {
-    one.totals = await get('share-groups', one.group).then(({ partitions, oldestAgeMillis, oldestAgeIsLowerBound }) => {
-      const total = field => sum(partitions, partition => partition[field]);
-      return { backlog: total('backlog'), deadLettered: total('deadLettered'), oldestAgeMillis, oldestAgeIsLowerBound };
-    }, () => null);
-    one.measuredAt = performance.now();
-    if (one.measuredAt > deadline) return;
-  }
+async function totalsOf({ group }) {
+  const { partitions, oldestAgeMillis, oldestAgeIsLowerBound } = await get('share-groups', group);
+  const total = field => sum(partitions, partition => partition[field]);
+  return { backlog: total('backlog'), deadLettered: total('deadLettered'), oldestAgeMillis, oldestAgeIsLowerBound };
 }
 
-/** The visible rows have their own budget. The others are measured too, so that they can be sorted. */
-async function loadQueues(previous = [], shown) {
-  const known = new Map(previous.map(one => [one.group, one]));
-  const groups = (await get('share-groups')).groups.map(one => ({ measuredAt: 0, ...known.get(one.group), ...one }));
-  await measure(groups.filter(one => shown.has(one.group)));
-  await measure(groups.filter(one => !shown.has(one.group)));
-  return groups;
+async function loadQueues(previous, shown) {
+  const { groups } = await get('share-groups');
+  return withTotals(groups, { previous, id: one => one.group, isShown: one => shown.has(one.group), totalsOf });
 }
-
-const totalColumn = (title, field, format = totals => count(totals[field])) =>
-  [title, one => one.totals?.[field], (_, one) => one.totals ? format(one.totals) : one.measuredAt ? '?' : '…'];
 
 function QueueList() {
   const shown = useRef(new Set());
@@ -52,9 +36,9 @@ function QueueList() {
         ['Share group', one => one.group, name => link('queues', name)],
         ['State', stateOf, badge],
         ['Members', one => one.members],
-        totalColumn('Backlog', 'backlog'),
-        totalColumn('Oldest message', 'oldestAgeMillis', oldestAge),
-        totalColumn('Dead-lettered', 'deadLettered'),
+        totalColumn('Backlog', 'backlog', count),
+        totalColumn('Oldest message', 'oldestAgeMillis', (_, totals) => oldestAge(totals)),
+        totalColumn('Dead-lettered', 'deadLettered', count),
       ]}
         onShown=${rows => { shown.current = new Set(rows.map(one => one.group)); }}
         empty="There are no share groups that you can see. Start one with: millrace queue consume TOPIC --group NAME"

@@ -1,21 +1,39 @@
-import { useState } from '../lib/hooks.js';
+import { useRef, useState } from '../lib/hooks.js';
 import { change, get, query, useLoad } from '../api.js';
 import { bytes, count, duration, parsePairs, plural, sum, time } from '../format.js';
+import { totalColumn, withTotals } from '../measure.js';
 import {
   Action, badge, Card, Check, Facts, Field, go, html, link, loaded, Page, partitionLink, Settings, Table, Tabs,
   Warnings,
 } from '../ui.js';
+import { Consumers } from './consumers.js';
 import { Messages, Produce } from './messages.js';
 import { Partition } from './partition.js';
 import { isInternal } from './topology.js';
+
+const TABS = ['messages', 'partitions', 'consumers', 'scheduled', 'settings'];
+const REPLICAS_HINT = 'Unlike in Kafka, 2 replicas tolerate no broker failure. Use 3 to tolerate one. '
+  + 'To change it later, run: millrace topic reassign TOPIC --replication-factor 3';
 
 export function Topics({ path: [name, tab = 'messages', partition], parameters, status }) {
   if (partition) return html`<${Partition} topic=${name} partition=${partition} />`;
   return name ? html`<${Topic} ...${{ name, tab, parameters }} />` : html`<${TopicList} status=${status} />`;
 }
 
+/** Returns the size of a topic, or null if a leader did not report its part. This wakes no passive partition. */
+async function totalsOf({ name }) {
+  const { partitions } = await query('describe-topic', { name });
+  return partitions.every(one => one.sizeBytes != null) ? { sizeBytes: sum(partitions, one => one.sizeBytes) } : null;
+}
+
+async function loadTopics(previous, shown) {
+  const { topics } = await get('topics');
+  return withTotals(topics, { previous, id: one => one.id, isShown: one => shown.has(one.id), totalsOf });
+}
+
 function TopicList({ status }) {
-  const list = useLoad(() => get('topics'));
+  const shown = useRef(new Set());
+  const list = useLoad(previous => loadTopics(previous, shown.current));
   const [internal, setInternal] = useState(false);
   const down = new Set(status.data?.brokers.filter(broker => !broker.alive).map(broker => broker.id));
   function stateOf({ partitions }) {
@@ -29,18 +47,21 @@ function TopicList({ status }) {
     <${Action} label="Create topic" primary run=${create}>
       <${Field} label="Name" name="name" required />
       <${Field} label="Partitions" name="partitions" type="number" min="1" initial="3" required />
-      <${Field} label="Replication factor" name="replicas" type="number" min="1" placeholder="The cluster's default" />
+      <${Field} label="Replication factor" name="replicas" type="number" min="1" placeholder="The cluster's default"
+        hint=${REPLICAS_HINT} />
       <${Field} label="Settings" name="settings" rows="3" placeholder="retention.ms=86400000" hint="One per line." />
     <//>`;
   return html`
-    <${Page} title="Topics" actions=${actions}><${Card}>${loaded(list, ({ topics }) => html`
+    <${Page} title="Topics" actions=${actions}><${Card}>${loaded(list, topics => html`
       <${Table} rows=${topics.filter(topic => internal || !isInternal(topic))} search="Search topics"
         tools=${html`<${Check} label="Internal topics" onChange=${event => setInternal(event.target.checked)} />`}
+        onShown=${rows => { shown.current = new Set(rows.map(one => one.id)); }}
         empty="There are no topics that you can see. Create one to start." columns=${[
           ['Name', topic => topic.name, name => link('topics', name)],
           ['State', stateOf, badge],
           ['Partitions', topic => topic.partitions.length, count],
           ['Replicas', topic => topic.replicationFactor],
+          totalColumn('Size of one copy', 'sizeBytes', bytes),
           ['Cleanup', topic => topic.settings['cleanup.policy'] ?? 'delete'],
           ['Retention', topic => topic.settings['retention.ms'] ?? 'default', ms => ms >= 0 ? duration(+ms) : ms],
         ]} />`)}
@@ -75,11 +96,12 @@ function Topic({ name, tab, parameters }) {
           },
         }} />
         ${remoteUrl && html`<p class="muted">Tiered to <code>${remoteUrl}</code></p>`}
-        <${Tabs} base=${['topics', name]} names=${['messages', 'partitions', 'scheduled', 'settings']} current=${tab} />
+        <${Tabs} base=${['topics', name]} names=${TABS} current=${tab} />
         ${tab === 'messages' && html`
           <${Messages} key=${JSON.stringify(parameters)} topic=${name} partitionCount=${partitions.length}
             parameters=${parameters} />`}
         ${tab === 'partitions' && html`<${Partitions} topic=${topic} states=${partitions} />`}
+        ${tab === 'consumers' && html`<${Consumers} topic=${name} />`}
         ${tab === 'scheduled' && html`<${Scheduled} topic=${name} />`}
         ${tab === 'settings' && html`
           <${Settings} of=${topic.settings}
