@@ -39,6 +39,8 @@ jobs:
             options: --privileged
           - name: fuzz
             command: .ci/fuzz 300
+          - name: vulnerabilities
+            command: .ci/release && .ci/scan
     uses: ./.github/workflows/run.yml
     with:
       name: ${{ matrix.name }}
