@@ -35,7 +35,8 @@ class MutatedCoreTest {
     private static final String LEADER_STATE = "io.millrace.raft.leader.LeaderState";
     private static final String PROGRESS = "io.millrace.raft.leader.Progress";
     private static final String QUORUM = "io.millrace.raft.membership.Quorum";
-    private static final String LOG = "io.millrace.raft.log.SegmentedLog";
+    private static final String APPENDER = "io.millrace.raft.log.SegmentAppender";
+    private static final String TRUNCATION = "io.millrace.raft.log.LogTruncation";
     private static final String RECOVERY = "io.millrace.raft.log.LogRecovery";
     private static final String SNAPSHOT_BUILDER = "io.millrace.raft.log.SnapshotBuilder";
     private static final String CACHE = "io.millrace.raft.log.cache.CachedLog";
@@ -63,10 +64,11 @@ class MutatedCoreTest {
                     "candidateLast.isAtLeastAsUpToDateAs(log.last())",
                     "true"),
             Mutant.of(
-                    "votes of an earlier term are counted",
-                    ELECTION,
-                    "&& response.term() == state.term() && response.granted()",
-                    "&& response.granted()"),
+                            "votes of an earlier term are counted",
+                            ELECTION,
+                            "&& response.term() == state.term() && response.granted()",
+                            "&& response.granted()")
+                    .lastFoundIn(116),
             Mutant.of(
                     "half of the voters count as a majority",
                     QUORUM,
@@ -150,20 +152,22 @@ class MutatedCoreTest {
                     "return commitIndex >= firstIndexOfTerm;",
                     "return true;"),
             Mutant.of(
-                    "a truncation is not flushed before it is reported",
-                    LOG,
-                    "writer.discardTail(); writer.fsync(); if (wasDurable)",
-                    "writer.truncateToEnd(); if (wasDurable)"),
+                            "a truncation is not flushed before it is reported",
+                            TRUNCATION,
+                            "writer.discardTail(); writer.fsync(); if (wasDurable)",
+                            "writer.truncateToEnd(); if (wasDurable)")
+                    .lastFoundIn(179),
             Mutant.of(
                     "a full segment is not flushed before the next one is created",
-                    LOG,
+                    APPENDER,
                     "writer.truncateToEnd(); writer.fsync(); durableIndex.set(sealed",
                     "writer.truncateToEnd(); durableIndex.set(sealed"),
             Mutant.of(
-                    "durable entries are truncated without an intent file",
-                    LOG,
-                    "boolean wasDurable = index <= durableIndex.get();",
-                    "boolean wasDurable = false;"),
+                            "durable entries are truncated without an intent file",
+                            TRUNCATION,
+                            "boolean wasDurable = index <= appender.durableIndex();",
+                            "boolean wasDurable = false;")
+                    .lastFoundIn(30),
             Mutant.of(
                     "the directory is not synced after creating a segment",
                     RECOVERY,
@@ -174,7 +178,7 @@ class MutatedCoreTest {
                             RECOVERY,
                             "if (provenDurable < segment.last().index()) {",
                             "if (provenDurable < 0) {")
-                    .lastFoundIn(60),
+                    .lastFoundIn(4),
             Mutant.of(
                             "recovery leaves a torn tail after the last valid frame",
                             RECOVERY,
@@ -225,15 +229,15 @@ class MutatedCoreTest {
                     ""),
             Mutant.of(
                     "segments are deleted before their snapshot is on disk",
-                    LOG,
-                    "SnapshotFile.write(storage, snapshot); publish",
-                    "publish"),
+                    TRUNCATION,
+                    "snapshots.write(snapshot); appender.publish",
+                    "appender.publish"),
             Mutant.of(
                             "recovery deletes segments for a snapshot that is not durable",
                             RECOVERY,
                             "SnapshotFile.rewrite(storage, SnapshotFile.nameOf(headers.get(start).previous()));",
                             "")
-                    .lastFoundIn(71),
+                    .lastFoundIn(125),
             Mutant.of(
                     "no snapshot is sent to a follower that needs deleted entries",
                     LEADER_STATE,
