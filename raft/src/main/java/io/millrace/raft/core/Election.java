@@ -164,10 +164,6 @@ final class Election {
     }
 
     private void campaign() {
-        if (isBoundByLease()) {
-            timer.restartAtLeaseEnd();
-            return; // A vote for itself would break the leader's lease like any other vote.
-        }
         if (state.role() != Role.LEADER && mayCampaign()) {
             startPreVote();
         }
@@ -263,7 +259,6 @@ final class Election {
     void onVoteRequest(VoteRequest request) {
         Optional<NodeId> vote = state.hardState().vote();
         boolean granted = state.isRecovered()
-                && (request.byTransfer() || !isBoundByLease())
                 && request.term() == state.term()
                 && (vote.isEmpty() || vote.get().equals(request.from()))
                 && isUpToDate(request.lastPosition());
@@ -291,15 +286,9 @@ final class Election {
      */
     private boolean hasLiveLeaderOtherThan(NodeId candidate) {
         return state.role() == Role.LEADER
-                || isBoundByLease()
                 || (state.leader().isPresent()
                         && !state.hasLeader(candidate)
                         && (timer.hasRecentLeaderContact(state.nowMillis())
                                 || state.quiescence().isQuiesced()));
-    }
-
-    /** Returns whether a leader's read lease may rely on this member not voting (§6.4.1). */
-    private boolean isBoundByLease() {
-        return state.role() != Role.LEADER && timer.isBoundByLease(state.nowMillis());
     }
 }

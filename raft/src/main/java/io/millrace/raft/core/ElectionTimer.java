@@ -4,8 +4,7 @@ import io.millrace.raft.model.RaftSettings;
 import java.util.Random;
 
 /**
- * The election timer, together with the leader stickiness and lease rules that depend on when the leader was last
- * heard.
+ * The election timer, together with the leader stickiness rule, which depends on when the leader was last heard.
  *
  * <p>After each failed campaign the timeout doubles, up to a factor of four, until a leader is known. An election can
  * take longer than the timeout when a thousand groups elect at once and wait for the same disks, and retrying at the
@@ -20,8 +19,6 @@ final class ElectionTimer {
 
     private final RaftSettings settings;
     private final Random random;
-    private final long startedMillis;
-    private long leaderContactMillis = NEVER_MILLIS;
     /** Until when the leader is presumed alive without another message. */
     private long leaderAliveUntilMillis = NEVER_MILLIS;
 
@@ -37,7 +34,6 @@ final class ElectionTimer {
     ElectionTimer(RaftSettings settings, Random random, long nowMillis) {
         this.settings = settings;
         this.random = random;
-        this.startedMillis = nowMillis;
         this.deadlineMillis = nowMillis;
     }
 
@@ -107,11 +103,6 @@ final class ElectionTimer {
         deadlineMillis = Math.max(deadlineMillis, nowMillis + settings.heartbeatMillis());
     }
 
-    /** Sets the deadline to the time at which {@link #isBoundByLease} becomes false. */
-    void restartAtLeaseEnd() {
-        deadlineMillis = Math.max(leaderContactMillis, startedMillis) + settings.electionTimeoutMillisMin();
-    }
-
     /**
      * Restarts the timer after quiescence, during which the leader was silent by design. The leader gets the full timeout,
      * because the member that woke this one may itself be the slow one.
@@ -130,7 +121,6 @@ final class ElectionTimer {
     /** @param reachable whether the failure detector considers the leader alive; only then may it be silent for long */
     void onLeaderContact(long nowMillis, boolean reachable) {
         long silenceMillis = reachable ? settings.leaderSilenceTimeoutMillis() : 0;
-        leaderContactMillis = nowMillis;
         leaderAliveUntilMillis = nowMillis + settings.electionTimeoutMillisMin() + silenceMillis;
         onLeaderElected();
         restart(nowMillis);
@@ -139,15 +129,5 @@ final class ElectionTimer {
 
     boolean hasRecentLeaderContact(long nowMillis) {
         return nowMillis < leaderAliveUntilMillis;
-    }
-
-    /**
-     * Returns whether a read lease forbids voting (§6.4.1). A member that has confirmed a leader grants no vote for the
-     * minimum election timeout, regardless of what it learns meanwhile. The same applies after a start, because it may
-     * have confirmed a leader just before.
-     */
-    boolean isBoundByLease(long nowMillis) {
-        return settings.readLeaseMillis() > 0
-                && nowMillis - Math.max(leaderContactMillis, startedMillis) < settings.electionTimeoutMillisMin();
     }
 }

@@ -46,7 +46,7 @@ public final class LeaderState {
     /** Whether a member needs entries that this leader cannot read. */
     private boolean cannotServe;
 
-    private final ReadIndexQueue reads;
+    private final ReadIndexQueue reads = new ReadIndexQueue();
     private long quorumCheckMillis;
 
     public LeaderState(
@@ -62,7 +62,6 @@ public final class LeaderState {
         this.membership = membership;
         this.settings = settings;
         this.log = log;
-        this.reads = new ReadIndexQueue(settings);
         this.transferPolicy = new LeaderTransferPolicy(settings, nowMillis);
         this.quorumCheckMillis = nowMillis + settings.electionTimeoutMillisMax();
         this.noOpIndex = nextIndex;
@@ -187,7 +186,6 @@ public final class LeaderState {
     public void maybeSendTimeoutNow(Output.Builder out) {
         Progress progress = transfer == null ? null : peers.get(transfer.target());
         if (transfer != null && progress != null && progress.matchIndex() == log.lastIndex()) {
-            reads.disableLease();
             out.send(new Message.TimeoutNow(self, transfer.target(), term));
         }
     }
@@ -398,9 +396,6 @@ public final class LeaderState {
     public void advanceReads(long nowMillis, long commitIndex, Output.Builder out) {
         if (reads.isEmpty() || log.termAt(commitIndex) != term) {
             return;
-        }
-        if (reads.hasLease(nowMillis)) {
-            reads.takeWaiting().forEach(read -> completeRead(read, new ReadOutcome.Ready(commitIndex), out));
         }
         do {
             if (reads.isRoundOpen() && isConfirmed()) {

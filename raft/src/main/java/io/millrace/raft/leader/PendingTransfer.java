@@ -9,9 +9,6 @@ import io.millrace.raft.model.RaftSettings;
  * then sends it {@link Message.TimeoutNow}. The target starts an election without a pre-vote, and voters respond even
  * though they have a live leader. If the transfer has not completed after an election timeout, the leader aborts it and
  * continues. Aborting is always safe, because a late target is an ordinary candidate.
- *
- * <p>Sending {@code TimeoutNow} disables the read lease for the rest of the term, because voters may then elect a new
- * leader at any time.
  */
 record PendingTransfer(NodeId target, long deadlineMillis) {
 

@@ -21,11 +21,8 @@ import java.util.TreeSet;
  * <p>Read a sees what was committed when round 1 started. Reads b and c need round 2, because a newer leader may have
  * committed entries between the start of round 1 and their arrival.
  *
- * <p>With a lease (§6.4.1), a confirmed round also covers later reads for some time. The lease counts from the
- * <em>start</em> of the round on this member's clock. Each voter refuses votes for the minimum election timeout from
- * when it <em>received</em> the probe, which is later. Each read is checked against a clock reading taken after it
- * arrived, so a process that was paused finds its lease expired. A clock that stops while others continue, as on a
- * suspended machine, breaks this guarantee. Leases are therefore disabled by default.
+ * <p>Every read needs a round. Leader leases (§6.4.1) would save it, but they return stale data if the leader's clock
+ * stops while others continue, as on a suspended machine.
  */
 public final class ReadIndexQueue {
     public static final int READS_MAX = 10_000;
@@ -39,19 +36,14 @@ public final class ReadIndexQueue {
 
     private static final long NEVER_MILLIS = Long.MIN_VALUE / 2;
 
-    private long leaseMillis;
     private final ArrayDeque<Read> waiting = new ArrayDeque<>();
     private final List<Read> roundReads = new ArrayList<>();
     private final TreeSet<NodeId> confirmed = new TreeSet<>();
     private long round;
     private long roundIndex;
-    private long roundStartMillis;
     private long sentMillis;
-    private long leaseEndMillis = NEVER_MILLIS;
 
-    ReadIndexQueue(RaftSettings settings) {
-        this.leaseMillis = settings.readLeaseMillis();
-    }
+    ReadIndexQueue() {}
 
     boolean isEmpty() {
         return waiting.isEmpty() && roundReads.isEmpty();
@@ -64,18 +56,6 @@ public final class ReadIndexQueue {
         }
         waiting.add(read);
         return true;
-    }
-
-    /** Returns whether reads may be served now without a confirmation round. */
-    boolean hasLease(long nowMillis) {
-        return nowMillis < leaseEndMillis;
-    }
-
-    /** Removes and returns the waiting reads, so that they can be served under the lease. */
-    List<Read> takeWaiting() {
-        List<Read> taken = List.copyOf(waiting);
-        waiting.clear();
-        return taken;
     }
 
     boolean isRoundOpen() {
@@ -110,22 +90,11 @@ public final class ReadIndexQueue {
     private void nextRound(long nowMillis) {
         round++;
         confirmed.clear();
-        roundStartMillis = nowMillis;
         sentMillis = nowMillis;
     }
 
-    /**
-     * Disables the lease for the rest of the term, because a leadership transfer releases the voters from their promise
-     * (§3.10).
-     */
-    void disableLease() {
-        leaseMillis = 0;
-        leaseEndMillis = NEVER_MILLIS;
-    }
-
-    /** Invalidates the lease and the confirmations received so far, because the majorities have changed. */
+    /** Invalidates the confirmations received so far, because the majorities have changed. */
     void onMembershipChanged() {
-        leaseEndMillis = NEVER_MILLIS;
         if (isRoundOpen()) {
             round++;
             confirmed.clear();
@@ -155,9 +124,6 @@ public final class ReadIndexQueue {
 
     /** Ends the round after a majority has confirmed it, and returns its reads. */
     List<Read> endRound() {
-        if (leaseMillis > 0) {
-            leaseEndMillis = Math.max(leaseEndMillis, roundStartMillis + leaseMillis);
-        }
         List<Read> done = List.copyOf(roundReads);
         roundReads.clear();
         return done;

@@ -15,9 +15,6 @@ import io.millrace.raft.message.Input;
  * @param inflightBytesMax the unacknowledged bytes at which the leader stops sending entries to a member
  * @param inflightMessagesMax the unacknowledged messages at which the leader stops sending entries to a member
  * @param quiesceAfterMillis how long a group must be idle before it quiesces; {@link #NEVER} disables quiescence
- * @param readLeaseMillis how long the leader serves reads without confirming its leadership again, counted from the
- *     start of the last successful confirmation; 0 disables leases. Leases require clocks that run at about the same
- *     rate and never pause.
  * @param leaderSilenceTimeoutMillis the extra time that a follower waits for a known leader, and a leader for its
  *     followers, unless they are reported as {@link Input.PeerUnreachable}. It keeps a busy machine from being treated
  *     as failed.
@@ -31,7 +28,6 @@ public record RaftSettings(
         int inflightBytesMax,
         int inflightMessagesMax,
         long quiesceAfterMillis,
-        long readLeaseMillis,
         long leaderSilenceTimeoutMillis) {
     public static final long NEVER = Long.MAX_VALUE;
 
@@ -56,10 +52,6 @@ public record RaftSettings(
                     "the quiescence delay and the leader silence timeout must not be negative, but they are "
                             + quiesceAfterMillis + " and " + leaderSilenceTimeoutMillis + " ms");
         }
-        if (readLeaseMillis < 0 || readLeaseMillis > electionTimeoutMillisMin - electionTimeoutMillisMin / 10) {
-            throw new IllegalArgumentException("the read lease of " + readLeaseMillis
-                    + " ms must be between 0 and 90% of the minimum election timeout");
-        }
     }
 
     public RaftSettings(
@@ -79,7 +71,6 @@ public record RaftSettings(
                 inflightBytesMax,
                 inflightMessagesMax,
                 QUIESCE_AFTER_MILLIS_DEFAULT,
-                0,
                 0);
     }
 
@@ -100,26 +91,19 @@ public record RaftSettings(
     }
 
     public RaftSettings withQuiesceAfterMillis(long millis) {
-        return copy(commitNoticeMillis, millis, readLeaseMillis, leaderSilenceTimeoutMillis);
-    }
-
-    public RaftSettings withReadLeaseMillis(long millis) {
-        return copy(commitNoticeMillis, quiesceAfterMillis, millis, leaderSilenceTimeoutMillis);
+        return copy(commitNoticeMillis, millis, leaderSilenceTimeoutMillis);
     }
 
     public RaftSettings withCommitNoticeMillis(long millis) {
-        return copy(millis, quiesceAfterMillis, readLeaseMillis, leaderSilenceTimeoutMillis);
+        return copy(millis, quiesceAfterMillis, leaderSilenceTimeoutMillis);
     }
 
     public RaftSettings withLeaderSilenceTimeoutMillis(long millis) {
-        return copy(commitNoticeMillis, quiesceAfterMillis, readLeaseMillis, millis);
+        return copy(commitNoticeMillis, quiesceAfterMillis, millis);
     }
 
     private RaftSettings copy(
-            long newCommitNoticeMillis,
-            long newQuiesceAfterMillis,
-            long newReadLeaseMillis,
-            long newLeaderSilenceTimeoutMillis) {
+            long newCommitNoticeMillis, long newQuiesceAfterMillis, long newLeaderSilenceTimeoutMillis) {
         return new RaftSettings(
                 heartbeatMillis,
                 electionTimeoutMillisMin,
@@ -129,7 +113,6 @@ public record RaftSettings(
                 inflightBytesMax,
                 inflightMessagesMax,
                 newQuiesceAfterMillis,
-                newReadLeaseMillis,
                 newLeaderSilenceTimeoutMillis);
     }
 }

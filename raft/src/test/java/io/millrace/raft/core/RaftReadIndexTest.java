@@ -9,7 +9,6 @@ import static io.millrace.raft.core.RaftHarness.messages;
 import static io.millrace.raft.core.RaftHarness.node;
 import static io.millrace.raft.core.RaftHarness.reply;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.raft.leader.ReadIndexQueue;
 import io.millrace.raft.message.Input;
@@ -20,7 +19,6 @@ import io.millrace.raft.message.ReadOutcome;
 import io.millrace.raft.message.ReadOutcome.Ready;
 import io.millrace.raft.message.ReadOutcome.Reason;
 import io.millrace.raft.message.ReadOutcome.Rejected;
-import io.millrace.raft.model.RaftSettings;
 import io.millrace.raft.model.Role;
 import java.util.Set;
 import org.junit.jupiter.api.DisplayName;
@@ -262,113 +260,17 @@ class RaftReadIndexTest {
         }
     }
 
-    @Nested
-    @DisplayName("§6.4.1, read leases")
-    class Lease {
-        private static final RaftSettings LEASE = SETTINGS.withReadLeaseMillis(400);
-
-        @Test
-        void isDisabledByDefault() {
-            RaftHarness harness = readyLeader(3);
-            harness.step(new Input.ReadIndex(1));
-            confirm(harness, 2, 1);
-            assertThat(harness.step(new Input.ReadIndex(2)).reads()).isEmpty();
-        }
-
-        @Test
-        void servesReadsWithoutProbesUntilLeaseExpires() {
-            RaftHarness harness = readyLeader(3, LEASE);
-            harness.step(new Input.ReadIndex(1));
-            harness.advanceClock(300);
-            confirm(harness, 2, 1);
-            harness.advanceClock(99);
-            assertThat(harness.step(new Input.ReadIndex(2)).reads()).containsExactly(new ReadResult(2, new Ready(2)));
-            harness.advanceClock(1);
-            assertThat(harness.step(new Input.ReadIndex(3)).reads())
-                    .as("400 ms after the round started, 100 ms after it was confirmed")
-                    .isEmpty();
-        }
-
-        @Test
-        void expiresDuringProcessPause() {
-            RaftHarness harness = readyLeader(3, LEASE);
-            harness.step(new Input.ReadIndex(1));
-            confirm(harness, 2, 1);
-            harness.advanceClock(10_000);
-            assertThat(harness.step(new Input.ReadIndex(2)).reads()).isEmpty();
-        }
-
-        @Test
-        void endsWhenMembershipChanges() {
-            RaftHarness harness = readyLeader(3, LEASE);
-            harness.step(new Input.ReadIndex(1));
-            confirm(harness, 2, 1);
-            harness.step(new Input.TargetMembers(Set.of(), Set.of(node(7))));
-            assertThat(harness.step(new Input.ReadIndex(2)).reads()).isEmpty();
-        }
-
-        @Test
-        void isDisabledForRestOfTermAfterTimeoutNow() {
-            RaftHarness harness = readyLeader(3, LEASE);
-            harness.step(new Input.ReadIndex(1));
-            confirm(harness, 2, 1);
-            Output transferred = harness.step(new Input.TransferLeadership(node(2)));
-            assertThat(messages(transferred, Message.TimeoutNow.class)).hasSize(1);
-            assertThat(harness.step(new Input.ReadIndex(2)).reads()).isEmpty();
-            assertThat(confirm(harness, 2, 2).reads()).hasSize(1);
-            assertThat(harness.step(new Input.ReadIndex(3)).reads()).isEmpty();
-        }
-
-        @Test
-        void followerGrantsNoVoteDuringLeaseEvenInLaterTerm() {
-            RaftHarness harness = follower(3, LEASE, 1);
-            harness.advanceClock(1_000);
-            harness.receive(new Message.LeadershipProbe(node(2), SELF, 2, 1));
-            harness.receive(
-                    new Message.PreVoteResponse(node(3), SELF, 8, false)); // a delayed response with a later term
-            harness.advanceClock(499);
-            assertThat(messages(harness.receiveVoteRequest(3, 8, at(1, 1)), Message.VoteResponse.class))
-                    .noneMatch(Message.VoteResponse::granted);
-            harness.advanceClock(1);
-            assertThat(messages(harness.receiveVoteRequest(3, 8, at(1, 1)), Message.VoteResponse.class))
-                    .hasSize(1)
-                    .allMatch(Message.VoteResponse::granted);
-        }
-
-        @Test
-        void followerDoesNotCampaignDuringLease() {
-            RaftHarness harness = follower(3, LEASE, 1);
-            harness.advanceClock(1_000);
-            harness.receive(new Message.LeadershipProbe(node(2), SELF, 2, 1));
-            harness.advanceClock(499);
-            assertThat(harness.step(new Input.Campaign()).messages()).isEmpty();
-            harness.advanceClock(1);
-            assertThat(harness.step(new Input.Campaign()).messages()).isNotEmpty();
-        }
-
-        @Test
-        void restartedMemberGrantsNoVoteForOneElectionTimeout() {
-            RaftHarness harness = follower(3, LEASE, 1);
-            harness.advanceClock(499);
-            assertThat(harness.receiveVoteRequest(3, 2, at(1, 1)).messages()).isEmpty();
-            harness.advanceClock(1);
-            assertThat(messages(harness.receiveVoteRequest(3, 2, at(1, 1)), Message.VoteResponse.class))
-                    .allMatch(Message.VoteResponse::granted);
-        }
-
-        @Test
-        void mustBeTenPercentShorterThanMinimumElectionTimeout() {
-            assertThatThrownBy(() -> SETTINGS.withReadLeaseMillis(451)).hasMessageContaining("lease");
-        }
+    @Test
+    void confirmedRoundDoesNotCoverLaterReads() {
+        RaftHarness harness = readyLeader(3);
+        harness.step(new Input.ReadIndex(1));
+        assertThat(confirm(harness, 2, 1).reads()).hasSize(1);
+        assertThat(harness.step(new Input.ReadIndex(2)).reads()).isEmpty();
     }
 
     /** Returns a leader whose no-op (entry 2) is committed. */
     private static RaftHarness readyLeader(int voters) {
-        return readyLeader(voters, SETTINGS);
-    }
-
-    private static RaftHarness readyLeader(int voters, RaftSettings settings) {
-        RaftHarness harness = follower(voters, settings, 1);
+        RaftHarness harness = follower(voters, SETTINGS, 1);
         harness.advanceClock(1_000);
         harness.winElection();
         harness.allDurable();

@@ -56,9 +56,6 @@ final class Chaos extends FaultInjector {
     // Processes
 
     private boolean pause(boolean freezeClock) {
-        if (freezeClock && usesReadLeases()) {
-            return false;
-        }
         boolean any = false;
         boolean leadersOnly = random.nextInt(3) == 0; // pause leaders long enough for the others to elect a new one
         for (RunningReplica replica : world.replicas()) {
@@ -116,18 +113,7 @@ final class Chaos extends FaultInjector {
         return true;
     }
 
-    /**
-     * Returns whether read leases are enabled. They depend on well-behaved clocks, which is why they are disabled by
-     * default.
-     */
-    private boolean usesReadLeases() {
-        return world.scenario.settings().readLeaseMillis() > 0;
-    }
-
     private boolean jumpClock() {
-        if (usesReadLeases()) {
-            return false;
-        }
         SimulatedMember member = anyOf(members());
         long micros = random.nextLong(random.nextBoolean() ? 100_000 : 5_000_000);
         world.trace.fault(member.id, "the clock jumps by " + micros + " µs");
@@ -137,9 +123,6 @@ final class Chaos extends FaultInjector {
     }
 
     private boolean changeClockRate() {
-        if (usesReadLeases()) {
-            return false;
-        }
         SimulatedMember member = anyOf(members());
         int perMille = 800 + random.nextInt(500);
         world.trace.fault(member.id, "the clock runs at " + perMille + " ‰");

@@ -29,11 +29,6 @@ public class ModelBehavior {
         return true;
     }
 
-    /** Returns whether the clock keeps running while the process is paused. */
-    boolean clockCountsPauses() {
-        return true;
-    }
-
     Message outgoing(RunningReplica replica, Message message) {
         return message;
     }

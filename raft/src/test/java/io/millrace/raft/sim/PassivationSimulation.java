@@ -62,7 +62,7 @@ public final class PassivationSimulation {
                 base.size(),
                 0,
                 FAULTS,
-                base.settings().withQuiesceAfterMillis(100).withReadLeaseMillis(0),
+                base.settings().withQuiesceAfterMillis(100),
                 base.log(),
                 base.cacheBytesMax(),
                 base.proposeEveryMicros());

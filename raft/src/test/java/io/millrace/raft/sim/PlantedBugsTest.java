@@ -49,8 +49,7 @@ class PlantedBugsTest {
     private static final String LOST_VOTE = "a vote is lost in a crash";
 
     /** The seeds that last exposed the rarest bugs; see {@link ViolationSearch#seeds}. */
-    private static final Map<String, Integer> LIKELY_SEEDS =
-            Map.of(LOST_VOTE, 667, "a lease is measured with a clock that stops during a pause", 141);
+    private static final Map<String, Integer> LIKELY_SEEDS = Map.of(LOST_VOTE, 667);
 
     static final List<PlantedBug> BUGS = List.of(
             new PlantedBug(LOST_VOTE, new ModelBehavior() {
@@ -194,12 +193,6 @@ class PlantedBugsTest {
                 @Override
                 boolean sends(Message message) {
                     return !(message instanceof Message.AppendRejected);
-                }
-            }),
-            new PlantedBug("a lease is measured with a clock that stops during a pause", new ModelBehavior() {
-                @Override
-                boolean clockCountsPauses() {
-                    return false;
                 }
             }),
             new PlantedBug("a quiesced follower is not notified that its leader is gone", new ModelBehavior() {

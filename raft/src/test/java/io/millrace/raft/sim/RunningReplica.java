@@ -165,7 +165,7 @@ final class RunningReplica implements MemberHarness.Simulator {
         raft.pause();
         world.lane(id(), Trace.Lane.PAUSED);
         world.trace.fault(id(), "pauses for " + micros + " µs" + (freezeClock ? ", including its clock" : ""));
-        member.clock.setFrozen(freezeClock || !world.behavior.clockCountsPauses());
+        member.clock.setFrozen(freezeClock);
         world.timeline.after(micros, this::resume);
     }
 

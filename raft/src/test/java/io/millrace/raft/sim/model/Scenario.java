@@ -52,7 +52,8 @@ public record Scenario(
         int learners = random.nextInt(3);
         long proposeEveryMicros = 10_000L << random.nextInt(5);
         long quiesceAfterMillis = new long[] {0, 100, 500, RaftSettings.NEVER}[random.nextInt(4)];
-        long readLeaseMillis = random.nextBoolean() ? 450 : 0;
+        // Tests pin seeds that expose rare bugs. Without this unused draw, those seeds would mean other scenarios.
+        random.nextBoolean();
         // the longer timeout would hide late members
         boolean hasSilenceTimeout = random.nextBoolean() && !faults.hasOnlySlowDisks();
         long leaderSilenceTimeoutMillis = hasSilenceTimeout ? 2_000 : 0;
@@ -62,7 +63,6 @@ public record Scenario(
                 learners,
                 faults,
                 settings.withQuiesceAfterMillis(quiesceAfterMillis)
-                        .withReadLeaseMillis(readLeaseMillis)
                         .withLeaderSilenceTimeoutMillis(leaderSilenceTimeoutMillis),
                 log,
                 cacheBytesMax,
@@ -84,15 +84,7 @@ public record Scenario(
 
     /** Returns this scenario for a group that shares brokers with other groups and may have any bootstrap voters. */
     public Scenario onBrokers(FaultProfile brokerFaults, long requestEveryMicros) {
-        return new Scenario(
-                seed,
-                size,
-                learners,
-                brokerFaults,
-                settings.withReadLeaseMillis(0),
-                log,
-                cacheBytesMax,
-                requestEveryMicros);
+        return new Scenario(seed, size, learners, brokerFaults, settings, log, cacheBytesMax, requestEveryMicros);
     }
 
     public Scenario withFlush(FlushPolicy policy) {
