@@ -220,7 +220,7 @@ class ShareScannerTest {
         return (ShareResult.Scanned) scanner.scan(scan).toCompletableFuture().join();
     }
 
-    private PartitionReply fetch(PartitionRequest.Fetch fetch) {
+    private PartitionReply.Fetched fetch(PartitionRequest.Fetch fetch) {
         fetches.add(fetch);
         if (fetch.offset() < logStart) {
             throw new PartitionError.OffsetOutOfRange("t", 0, fetch.offset(), logStart, stableEnd).asException();

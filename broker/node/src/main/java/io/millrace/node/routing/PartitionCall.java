@@ -10,8 +10,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 
 /**
- * A request in flight. Its response is a {@link PartitionReply.Produced}, {@link PartitionReply.Fetched},
- * {@link PartitionReply.Offsets} or {@link PartitionReply.Coordinated}, depending on the request. It may instead fail
+ * A request in flight. Its response is the {@link PartitionReply.Result} that matches the request. It may instead fail
  * with an {@link io.millrace.node.error.ApiException}.
  */
 public final class PartitionCall {
@@ -99,7 +98,7 @@ public final class PartitionCall {
         return cancelled;
     }
 
-    void succeed(PartitionReply reply) {
+    void succeed(PartitionReply.Result reply) {
         resume(() -> response.complete(reply));
     }
 

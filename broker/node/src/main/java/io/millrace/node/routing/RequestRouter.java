@@ -238,7 +238,10 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
             return this; // Already ended by its deadline, a cancellation or a leader change.
         }
         PartitionTarget target = request.call.target();
-        if (request.atLocalReplica
+        if (reply instanceof PartitionReply.Result result) {
+            remove(request);
+            request.call.succeed(result);
+        } else if (request.atLocalReplica
                 && (reply instanceof PartitionReply.NotLeader || reply instanceof PartitionReply.ReplicaFailed)) {
             request.atLocalReplica = false;
             if (lacksRequiredLeader(request.call)) {
@@ -294,8 +297,8 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
                     new PartitionError.OffsetOutOfRange(
                             target.topic(), target.partition(), delete.offset(), range.earliest(), range.latest()));
         } else {
-            remove(request);
-            request.call.succeed(reply);
+            getContext().getLog().error("Unexpected reply from {}: {}", target, reply);
+            fail(request, new RequestError.InternalServerError("reply from " + target));
         }
         return this;
     }

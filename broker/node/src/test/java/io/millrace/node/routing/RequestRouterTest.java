@@ -365,6 +365,16 @@ class RequestRouterTest {
     }
 
     @Test
+    void unexpectedReplyFailsTheRequest() {
+        lead(1, 1, first);
+        PartitionCall call = produce(1);
+        PartitionCommand.Produce sent = first.expectMessageClass(PartitionCommand.Produce.class);
+        sent.replyTo().tell(new PartitionReply.OffsetOutOfRange(sent.requestId(), 1, 9));
+
+        assertThat(awaitError(call)).isInstanceOf(RequestError.InternalServerError.class);
+    }
+
+    @Test
     void pendingBytesAndRequestsAreLimited() {
         PartitionCall large = produce(PENDING_BYTES_MAX);
         PartitionCall tooMuch = produce(1);

@@ -10,7 +10,7 @@ import java.util.function.Function;
 public final class StubRouter {
     private StubRouter() {}
 
-    public static Behavior<RequestRouter.Command> create(Function<PartitionRequest, PartitionReply> partition) {
+    public static Behavior<RequestRouter.Command> create(Function<PartitionRequest, PartitionReply.Result> partition) {
         return Behaviors.receiveMessage(command -> {
             PartitionCall call = ((RequestRouter.Route) command).call();
             try {

@@ -18,6 +18,12 @@ public sealed interface PartitionReply {
     long requestId();
 
     /**
+     * The successful result of a client's request. The request router accepts no other type as a success, so a new
+     * reply counts as a failure unless it implements this interface.
+     */
+    sealed interface Result extends PartitionReply {}
+
+    /**
      * The records are committed by a quorum. Except for duplicates, they have consecutive offsets from
      * {@code baseOffset}.
      *
@@ -35,7 +41,7 @@ public sealed interface PartitionReply {
             boolean repeated,
             List<DuplicateRecord> duplicates,
             Optional<WriteTimings> timings)
-            implements PartitionReply {
+            implements Result {
         public Produced {
             duplicates = List.copyOf(duplicates);
         }
@@ -73,7 +79,7 @@ public sealed interface PartitionReply {
             long highWatermark,
             long lastStableOffset,
             List<AbortedTransaction> aborted)
-            implements PartitionReply {
+            implements Result {
         public Fetched(
                 long requestId, LogSlice batches, long logStartOffset, long highWatermark, long lastStableOffset) {
             this(requestId, batches, logStartOffset, highWatermark, lastStableOffset, List.of());
@@ -100,7 +106,7 @@ public sealed interface PartitionReply {
             long highWatermark,
             long lastStableOffset,
             Optional<OffsetAndTimestamp> atTimestamp)
-            implements PartitionReply {
+            implements Result {
         public Offsets(
                 long requestId, long logStartOffset, long highWatermark, Optional<OffsetAndTimestamp> atTimestamp) {
             this(requestId, logStartOffset, highWatermark, highWatermark, atTimestamp);
@@ -108,14 +114,14 @@ public sealed interface PartitionReply {
     }
 
     /** The producers of a partition, ordered by id. */
-    record Producers(long requestId, List<ProducerDescription> producers) implements PartitionReply {
+    record Producers(long requestId, List<ProducerDescription> producers) implements Result {
         public Producers {
             producers = List.copyOf(producers);
         }
     }
 
     /** The coordinator's opaque response. */
-    record Coordinated(long requestId, Payload response) implements PartitionReply {}
+    record Coordinated(long requestId, Payload response) implements Result {}
 
     /** The replica is no longer the leader. The given broker is most likely the new leader, or about to be. */
     record LeadershipTransferred(long requestId, int broker) implements PartitionReply {}

@@ -168,6 +168,7 @@ class ReplicaSerializerTest {
         all.addAll(Arrays.asList(PartitionCommand.class.getPermittedSubclasses()));
         all.addAll(Arrays.asList(PartitionReply.class.getPermittedSubclasses()));
         all.addAll(Arrays.asList(PartitionCommand.Request.class.getPermittedSubclasses()));
+        all.addAll(Arrays.asList(PartitionReply.Result.class.getPermittedSubclasses()));
         all.removeIf(Class::isInterface);
         assertThat(tested).containsAll(all);
     }
