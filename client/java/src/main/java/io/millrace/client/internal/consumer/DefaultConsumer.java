@@ -1,5 +1,6 @@
 package io.millrace.client.internal.consumer;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.CommitCallback;
@@ -19,7 +20,6 @@ import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.util.Durations;
-import io.millrace.client.internal.util.Locks;
 import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.tracing.Tracing;
@@ -433,7 +433,9 @@ public final class DefaultConsumer implements Consumer {
     public void close() {
         checkNotInHandler();
         beginClose();
-        if (!Locks.tryLock(pollLock, clientSettings.shutdownTimeout().plus(clientSettings.timeout()))) {
+        Duration wait = clientSettings.shutdownTimeout().plus(clientSettings.timeout());
+        // An application often closes its clients on a thread that was interrupted.
+        if (!Uninterruptibles.tryLockUninterruptibly(pollLock, wait.toNanos(), TimeUnit.NANOSECONDS)) {
             LOG.warn("Closing a consumer of group {} without a commit: its rebalance listener is blocked", groupName());
             assigned.snapshot().forEach(assigned::remove);
             Optional.ofNullable(coordinator).ifPresent(ConsumerCoordinator::abandon);

@@ -1,5 +1,6 @@
 package io.millrace.client.internal.producer;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.ConsumerRecord;
@@ -9,7 +10,6 @@ import io.millrace.client.internal.consumer.DefaultConsumer;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryRules;
-import io.millrace.client.internal.util.Locks;
 import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.producer.TransactionalProcessor;
@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
@@ -343,7 +344,9 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
     public void close() {
         checkNotInHandler();
         stop();
-        boolean hasReturned = Locks.tryLock(running, settings.shutdownTimeout());
+        // An application often closes its clients on a thread that was interrupted.
+        boolean hasReturned = Uninterruptibles.tryLockUninterruptibly(
+                running, settings.shutdownTimeout().toNanos(), TimeUnit.NANOSECONDS);
         try (consumer) {
             producer.close();
         } finally {
