@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param state what the sender announces about itself; opaque to the transport
  * @param direct the brokers to which the sender has a working link
  * @param offers the sender's routes to the brokers to which the receiver has no working link
- * @param vitals at the end of the frame, which release 2.0.0 ignores
+ * @param health at the end of the frame, which release 2.0.0 ignores
  * @param dataConnectionsMax the number of data connections that the sender accepts from one broker; 0 for release 2.0.0
  * @param windowBytes the limit for the receiver's {@link SendWindow} to the sender, which is sent in KiB; 0 for none,
  *     as before release 2.2.0
@@ -26,7 +26,7 @@ record Heartbeat(
         Payload state,
         Set<Integer> direct,
         List<Offer> offers,
-        Vitals vitals,
+        PeerHealth health,
         int dataConnectionsMax,
         int windowBytes) {
     static final int BYTES_MAX = 1 << 20;
@@ -35,7 +35,7 @@ record Heartbeat(
     private static final int UNCHANGED = -1;
 
     /** The response on a data connection, which only shows that this connection works. */
-    static final Heartbeat EMPTY = new Heartbeat(0, Payload.EMPTY, Set.of(), List.of(), Vitals.UNKNOWN, 0, 0);
+    static final Heartbeat EMPTY = new Heartbeat(0, Payload.EMPTY, Set.of(), List.of(), PeerHealth.UNKNOWN, 0, 0);
 
     /**
      * An offer to relay frames to a broker.
@@ -65,7 +65,7 @@ record Heartbeat(
                 .mapToInt(offer -> 20 + offer.peer.sizeBound() + offer.state.sizeBytes())
                 .sum();
         ByteBuffer frame = ByteBuffer.allocate(
-                27 + vitals.sizeBound() + state.sizeBytes() + Integer.BYTES * listed.size() + offerBytes);
+                27 + health.sizeBound() + state.sizeBytes() + Integer.BYTES * listed.size() + offerBytes);
         LengthPrefixed.putPayload(frame.putInt(0).putLong(bootId), state);
         frame.putInt(unchanged ? UNCHANGED : listed.size());
         listed.forEach(frame::putInt);
@@ -75,7 +75,7 @@ record Heartbeat(
             LengthPrefixed.putPayload(frame, offer.state);
             frame.putInt(offer.relays).putLong(offer.epoch).putInt(offer.silenceMillis);
         }
-        vitals.write(frame);
+        health.write(frame);
         frame.put((byte) dataConnectionsMax)
                 .putChar((char) Math.min(Character.MAX_VALUE, (windowBytes + 1_023L) / 1_024));
         return frame.putInt(0, frame.position() - Integer.BYTES).flip();
@@ -97,10 +97,10 @@ record Heartbeat(
                 offers.add(new Offer(
                         PeerId.read(frame), readState(frame), frame.getInt(), frame.getLong(), frame.getInt()));
             }
-            Vitals vitals = frame.hasRemaining() ? Vitals.read(frame) : Vitals.UNKNOWN;
+            PeerHealth health = frame.hasRemaining() ? PeerHealth.read(frame) : PeerHealth.UNKNOWN;
             int dataConnectionsMax = frame.hasRemaining() ? Byte.toUnsignedInt(frame.get()) : 0;
             int windowBytes = frame.hasRemaining() ? frame.getChar() * 1_024 : 0;
-            return new Heartbeat(bootId, state, direct, offers, vitals, dataConnectionsMax, windowBytes);
+            return new Heartbeat(bootId, state, direct, offers, health, dataConnectionsMax, windowBytes);
         } catch (BufferUnderflowException e) {
             throw new IllegalArgumentException("Truncated heartbeat", e);
         }

@@ -238,8 +238,8 @@ public final class PeerConnections implements PeerTransport, Closeable {
     }
 
     /** Sets what the next heartbeats report about this broker's progress. While it is withdrawn, it has no routes. */
-    public void announce(Vitals vitals) {
-        monitor.setVitals(vitals);
+    public void announce(PeerHealth health) {
+        monitor.setHealth(health);
     }
 
     /**
@@ -256,10 +256,10 @@ public final class PeerConnections implements PeerTransport, Closeable {
         return monitor.sendWindow(brokerId);
     }
 
-    /** Returns the vitals of the brokers to which this one has a working link, by broker id. They may have no route. */
-    public Map<Integer, Vitals> vitals() {
-        Map<Integer, Vitals> byId = new TreeMap<>();
-        monitor.linkedPeers().forEach((peer, vitals) -> byId.put(peer.brokerId(), vitals));
+    /** Returns the health of the brokers to which this one has a working link, by broker id. They may have no route. */
+    public Map<Integer, PeerHealth> health() {
+        Map<Integer, PeerHealth> byId = new TreeMap<>();
+        monitor.linkedPeers().forEach((peer, health) -> byId.put(peer.brokerId(), health));
         return byId;
     }
 

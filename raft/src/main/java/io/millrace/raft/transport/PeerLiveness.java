@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  *  a connection closes   the same, at once
  * </pre>
  *
- * <p>A broker that has {@linkplain Vitals#isWithdrawn withdrawn} keeps its links, but they carry no route. To all
+ * <p>A broker that has {@linkplain PeerHealth#isWithdrawn withdrawn} keeps its links, but they carry no route. To all
  * layers above, it is cut off from the others.
  *
  * <p>This is distance-vector routing with split horizon and a hop limit (RFC 2453, §3.4). It hides a partial network
@@ -98,7 +98,7 @@ final class PeerLiveness {
     private final Map<Integer, Link> links = new TreeMap<>();
     private Map<Integer, Chosen> chosen = new TreeMap<>();
     private long lastEpoch;
-    private Vitals vitals = Vitals.UNKNOWN;
+    private PeerHealth health = PeerHealth.UNKNOWN;
     private int windowBytes;
 
     /** The brokers whose link worked at the last update. The instance is replaced only if that changes. */
@@ -132,7 +132,7 @@ final class PeerLiveness {
                 || last == null
                 || !heartbeat.offers().isEmpty()
                 || !heartbeat.state().equals(last.state())
-                || heartbeat.vitals().isWithdrawn() != last.vitals().isWithdrawn();
+                || heartbeat.health().isWithdrawn() != last.health().isWithdrawn();
         link.wantedIsStale |= last == null || !heartbeat.direct().equals(last.direct());
         link.heartbeat = heartbeat;
         link.heartbeatMillis = nowMillis;
@@ -162,17 +162,17 @@ final class PeerLiveness {
         windowBytes = bytes;
     }
 
-    void setVitals(Vitals own) {
-        needsUpdate |= own.isWithdrawn() != vitals.isWithdrawn();
-        vitals = own;
+    void setHealth(PeerHealth own) {
+        needsUpdate |= own.isWithdrawn() != health.isWithdrawn();
+        health = own;
     }
 
-    /** Returns the vitals of the brokers whose link works, including those that have withdrawn. */
-    Map<PeerId, Vitals> linkedPeers(long nowMillis) {
-        Map<PeerId, Vitals> linked = new LinkedHashMap<>();
+    /** Returns the health of the brokers whose link works, including those that have withdrawn. */
+    Map<PeerId, PeerHealth> linkedPeers(long nowMillis) {
+        Map<PeerId, PeerHealth> linked = new LinkedHashMap<>();
         for (Link link : links.values()) {
             if (link.peer != null && link.heartbeat != null && nowMillis - link.heardMillis() < timeoutMillis) {
-                linked.put(link.peer, link.heartbeat.vitals());
+                linked.put(link.peer, link.heartbeat.health());
             }
         }
         return linked;
@@ -183,9 +183,9 @@ final class PeerLiveness {
         Link link = links.get(brokerId);
         return link != null
                 && link.heartbeat != null
-                && (vitals.isWithdrawn() || link.heartbeat.vitals().isWithdrawn())
-                && vitals.status() != Vitals.Status.WITHDRAWN
-                && link.heartbeat.vitals().status() != Vitals.Status.WITHDRAWN;
+                && (health.isWithdrawn() || link.heartbeat.health().isWithdrawn())
+                && health.status() != PeerHealth.Status.WITHDRAWN
+                && link.heartbeat.health().status() != PeerHealth.Status.WITHDRAWN;
     }
 
     /** Looks for links that have fallen silent, and forgets the links to all but the known brokers. */
@@ -296,8 +296,8 @@ final class PeerLiveness {
         links.forEach((via, link) -> {
             if (link.peer == null
                     || link.heartbeat == null
-                    || link.heartbeat.vitals().isWithdrawn()
-                    || vitals.isWithdrawn()) {
+                    || link.heartbeat.health().isWithdrawn()
+                    || health.isWithdrawn()) {
                 return;
             }
             entriesExamined += 1 + link.heartbeat.offers().size();
@@ -383,7 +383,7 @@ final class PeerLiveness {
             }
         }
         return new Heartbeat(
-                self.bootId(), state, direct, offers, vitals, PeerListener.DATA_CONNECTIONS_MAX, windowBytes);
+                self.bootId(), state, direct, offers, health, PeerListener.DATA_CONNECTIONS_MAX, windowBytes);
     }
 
     private Map<Integer, Long> wantedBy(int brokerId, long nowMillis) {

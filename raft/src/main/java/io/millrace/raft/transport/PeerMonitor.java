@@ -73,12 +73,12 @@ final class PeerMonitor {
         return (int) Math.min(Integer.MAX_VALUE, memoryBytes / 4 * 3);
     }
 
-    synchronized void setVitals(Vitals own) {
-        liveness.setVitals(own);
+    synchronized void setHealth(PeerHealth own) {
+        liveness.setHealth(own);
         scheduleUpdate();
     }
 
-    synchronized Map<PeerId, Vitals> linkedPeers() {
+    synchronized Map<PeerId, PeerHealth> linkedPeers() {
         return liveness.linkedPeers(clock.millis());
     }
 

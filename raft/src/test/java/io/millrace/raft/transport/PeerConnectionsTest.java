@@ -67,21 +67,21 @@ class PeerConnectionsTest {
         TestPeer healthy = broker(2);
         sick.connect(healthy);
         GroupKey metadata = new GroupKey(0, 0);
-        Vitals withdrawn = new Vitals(Vitals.Status.WITHDRAWN, 7, "the disk of /data does not respond");
+        PeerHealth withdrawn = new PeerHealth(PeerHealth.Status.WITHDRAWN, 7, "the disk of /data does not respond");
 
         sick.connections.announce(withdrawn);
         assertThat(healthy.unreachable.take()).isOne();
         assertThat(sick.unreachable.take()).isEqualTo(2);
-        Await.until("the problem is known", () -> healthy.connections.vitals().equals(Map.of(1, withdrawn)));
+        Await.until("the problem is known", () -> healthy.connections.health().equals(Map.of(1, withdrawn)));
         assertThat(healthy.connections.send(1, metadata, List.of())).isFalse();
         assertThat(sick.connections.send(2, metadata, List.of())).isFalse();
 
-        sick.connections.announce(new Vitals(Vitals.Status.STALE, 7, "stale"));
+        sick.connections.announce(new PeerHealth(PeerHealth.Status.STALE, 7, "stale"));
         Await.until("a stale broker gets the metadata", () -> healthy.connections.send(1, metadata, List.of()));
         Await.until("it can respond", () -> sick.connections.send(2, metadata, List.of()));
         assertThat(healthy.send(1)).isFalse();
 
-        sick.connections.announce(Vitals.UNKNOWN);
+        sick.connections.announce(PeerHealth.UNKNOWN);
         healthy.awaitRoute(sick, sick);
         sick.awaitRoute(healthy, healthy);
     }
@@ -104,10 +104,10 @@ class PeerConnectionsTest {
     }
 
     @Test
-    void heartbeatOfRelease2HasNoVitalsAndAllowsNoDataConnections() {
+    void heartbeatOfRelease2HasNoHealthAndAllowsNoDataConnections() {
         ByteBuffer frame = ByteBuffer.allocate(20).putLong(0, 5);
 
-        assertThat(Heartbeat.parse(frame, null).vitals()).isEqualTo(Vitals.UNKNOWN);
+        assertThat(Heartbeat.parse(frame, null).health()).isEqualTo(PeerHealth.UNKNOWN);
         assertThat(Heartbeat.parse(frame.rewind(), null).dataConnectionsMax()).isZero();
     }
 
@@ -345,7 +345,7 @@ class PeerConnectionsTest {
             broker(1).connections.addPeer(id(2, unresponsive.getLocalPort()));
             try (Socket socket = unresponsive.accept()) {
                 socket.getOutputStream()
-                        .write(new Heartbeat(2, Payload.EMPTY, Set.of(), List.of(), Vitals.UNKNOWN, 0, 0)
+                        .write(new Heartbeat(2, Payload.EMPTY, Set.of(), List.of(), PeerHealth.UNKNOWN, 0, 0)
                                 .toFrame(null)
                                 .array());
                 awaitClosed(socket);

@@ -353,7 +353,10 @@ class DataFixtureTest {
         }
     }
 
-    /** The group finishes only the first job. A hundred quiet keys make each stock so small that a lane opens early. */
+    /**
+     * The group finishes only the first job. With a hundred quiet keys, each key may keep so few messages in memory that
+     * a lane opens early.
+     */
     private static void writeLanes(MillraceClient client) throws IOException {
         client.admin().createTopic("jobs", 1, 1, KEEP_FOREVER);
         client.queueAdmin()

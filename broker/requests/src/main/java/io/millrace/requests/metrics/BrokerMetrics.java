@@ -24,7 +24,7 @@ import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.log.redo.RedoLog;
-import io.millrace.raft.transport.Vitals;
+import io.millrace.raft.transport.PeerHealth;
 import io.millrace.requests.health.CopierReports;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -160,7 +160,7 @@ public final class BrokerMetrics implements AutoCloseable {
     }
 
     /** Registers the meters of the brokers that make no progress, and of the log lines that were dropped. */
-    public void registerProgress(Supplier<Map<Integer, Vitals>> problems, LongSupplier droppedLines) {
+    public void registerProgress(Supplier<Map<Integer, PeerHealth>> problems, LongSupplier droppedLines) {
         MultiGauge stalls = MultiGauge.builder("millrace.broker.stalled")
                 .description(
                         "1 for each broker that makes no progress, with the cause. Every broker reports the others,"
@@ -170,8 +170,8 @@ public final class BrokerMetrics implements AutoCloseable {
             List<MultiGauge.Row<?>> rows = new ArrayList<>();
             rows.add(MultiGauge.Row.of(Tags.of("stalled_broker", "", "cause", ""), 0)); // The metric always exists.
             problems.get()
-                    .forEach((id, vitals) -> rows.add(
-                            MultiGauge.Row.of(Tags.of("stalled_broker", "" + id, "cause", vitals.problem()), 1)));
+                    .forEach((id, health) -> rows.add(
+                            MultiGauge.Row.of(Tags.of("stalled_broker", "" + id, "cause", health.problem()), 1)));
             stalls.register(rows, true);
         };
         this.droppedLines = droppedLines;

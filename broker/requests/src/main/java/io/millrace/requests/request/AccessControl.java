@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * SESSION_EXPIRED if the caller's session has ended. Thread-safe.
  */
 public final class AccessControl {
-    private static final Resource LEDGER = Resource.topic(ClusterRole.LEDGER_TOPIC);
+    private static final Resource COPIER_STORE = Resource.topic(ClusterRole.COPIER_STORE_TOPIC);
 
     private final Authorizer authorizer;
     private final AuditLog audit;
@@ -53,7 +53,7 @@ public final class AccessControl {
     public boolean allows(RequestContext caller, Operation operation, Resource resource) {
         caller.session().checkValid();
         // A failback relies on this topic, and the checkpoints in it can have records of any other topic.
-        if (resource.equals(LEDGER) && role.get().version() > 0) {
+        if (resource.equals(COPIER_STORE) && role.get().version() > 0) {
             return isSuperUser(caller);
         }
         return authorizer.allows(caller.principal(), address(caller), operation, resource);
@@ -118,7 +118,7 @@ public final class AccessControl {
 
     /** Like {@link #requireWritable(RequestContext)}. It also protects the topic on which a failback relies. */
     public void requireWritable(RequestContext caller, String topic) {
-        if (topic.equals(ClusterRole.LEDGER_TOPIC) && role.get().version() > 0) {
+        if (topic.equals(ClusterRole.COPIER_STORE_TOPIC) && role.get().version() > 0) {
             requireSuperUser(caller);
         }
         requireWritable(caller);

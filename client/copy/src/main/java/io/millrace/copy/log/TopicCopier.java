@@ -32,7 +32,7 @@ public final class TopicCopier {
 
     private final MillraceClient client;
     private final Admin admin;
-    private final Ledger ledger;
+    private final CopierStore store;
     private final String cluster;
     private final int replicationFactor;
     private final Consumer<String> warn;
@@ -41,10 +41,10 @@ public final class TopicCopier {
 
     /** @param cluster names the source in the origins */
     public TopicCopier(
-            MillraceClient client, Ledger ledger, String cluster, int replicationFactor, Consumer<String> warn) {
+            MillraceClient client, CopierStore store, String cluster, int replicationFactor, Consumer<String> warn) {
         this.client = client;
         this.admin = client.admin();
-        this.ledger = ledger;
+        this.store = store;
         this.cluster = cluster;
         this.replicationFactor = replicationFactor;
         this.warn = warn;
@@ -53,7 +53,7 @@ public final class TopicCopier {
     public void reload() {
         existing.clear();
         admin.listTopics(false).forEach(topic -> existing.put(topic.name(), topic));
-        ledger.reload();
+        store.reload();
     }
 
     public String uuidOf(String topic) {
@@ -65,11 +65,11 @@ public final class TopicCopier {
     }
 
     public Optional<Origin> originOf(String topic) {
-        return existing.containsKey(topic) ? Origin.of(uuidOf(topic), ledger.entries()) : Optional.empty();
+        return existing.containsKey(topic) ? Origin.of(uuidOf(topic), store.entries()) : Optional.empty();
     }
 
     public void setOrigin(String topic, Origin origin) {
-        ledger.put(List.of(uuidOf(topic)), Ledger.encode(origin));
+        store.put(List.of(uuidOf(topic)), CopierStore.encode(origin));
     }
 
     /** Returns the id of each copy's source by name, also if the source has deleted that topic. */
@@ -109,7 +109,7 @@ public final class TopicCopier {
 
     public void delete(String topic) {
         admin.deleteTopic(topic);
-        ledger.put(List.of(uuidOf(topic)), "");
+        store.put(List.of(uuidOf(topic)), "");
         existing.remove(topic);
     }
 

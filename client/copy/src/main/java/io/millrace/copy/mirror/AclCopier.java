@@ -1,7 +1,7 @@
 package io.millrace.copy.mirror;
 
 import io.millrace.client.admin.SecurityAdmin;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Resource;
 import java.util.List;
@@ -17,12 +17,12 @@ final class AclCopier {
     private static final int REQUEST_RULES_MAX = 1_000;
 
     private final SecurityAdmin target;
-    private final Ledger ledger;
+    private final CopierStore store;
     private final String clusterId;
 
-    AclCopier(SecurityAdmin target, Ledger ledger, String clusterId) {
+    AclCopier(SecurityAdmin target, CopierStore store, String clusterId) {
         this.target = target;
-        this.ledger = ledger;
+        this.store = store;
         this.clusterId = clusterId;
     }
 
@@ -33,7 +33,7 @@ final class AclCopier {
                 wanted.stream().filter(rule -> !existing.contains(rule)).toList();
         List<Acl> removed = existing.stream()
                 .filter(rule -> rule.resourceType() != Resource.Type.TOPIC || topics.contains(rule.resourceName()))
-                .filter(rule -> !wanted.contains(rule) && clusterId.equals(ledger.get(keyOf(rule))))
+                .filter(rule -> !wanted.contains(rule) && clusterId.equals(store.get(keyOf(rule))))
                 .toList();
         if (added.isEmpty() && removed.isEmpty()) {
             return;
@@ -47,13 +47,13 @@ final class AclCopier {
     }
 
     private void create(List<Acl> rules) {
-        ledger.put(rules.stream().map(AclCopier::keyOf).toList(), clusterId);
+        store.put(rules.stream().map(AclCopier::keyOf).toList(), clusterId);
         target.createAcls(rules);
     }
 
     private void delete(List<Acl> rules) {
         target.deleteAcls(rules);
-        ledger.put(rules.stream().map(AclCopier::keyOf).toList(), "");
+        store.put(rules.stream().map(AclCopier::keyOf).toList(), "");
     }
 
     private static void inBatches(List<Acl> rules, Acl.Permission permission, Consumer<List<Acl>> change) {

@@ -9,7 +9,7 @@ import io.millrace.copy.CopyException;
 import io.millrace.copy.CopyListener;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.Checkpoints;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.RecordSource;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Acl;
@@ -62,7 +62,7 @@ public final class KafkaCluster implements AutoCloseable {
     private Map<String, Topic> previousTopics = Map.of();
     private boolean hasGroupSettings = true;
 
-    /** @param idFormat converts the id of a topic to its form in the ledger */
+    /** @param idFormat converts the id of a topic to its form in the copier store */
     public KafkaCluster(
             SourceOptions options, MillraceClient target, Function<Uuid, String> idFormat, CopyListener listener) {
         this.options = options;
@@ -132,7 +132,7 @@ public final class KafkaCluster implements AutoCloseable {
 
     private void addTopics(Checkpoint.Builder checkpoint) {
         Set<String> names = new TreeSet<>(Tasks.await(admin.listTopics().names()));
-        names.removeIf(options.topics().asMatchPredicate().negate().or(Ledger.TOPIC::equals));
+        names.removeIf(options.topics().asMatchPredicate().negate().or(CopierStore.TOPIC::equals));
         names.stream()
                 .filter(TopicName::isInternal)
                 .forEach(name -> warn.accept(
@@ -224,7 +224,7 @@ public final class KafkaCluster implements AutoCloseable {
      * Copies the ACLs if the options ask for that. A refusal is an error, because no rules would remove the copied
      * ones.
      */
-    public void copyAcls(Ledger ledger, String origin, Set<String> topics, boolean isWritable) {
+    public void copyAcls(CopierStore store, String origin, Set<String> topics, boolean isWritable) {
         if (!options.acls()) {
             return;
         }
@@ -232,7 +232,7 @@ public final class KafkaCluster implements AutoCloseable {
         try {
             Set<Acl> rules = AclTranslator.translate(
                     Tasks.await(admin.describeAcls(AclBindingFilter.ANY).values()), names, warn);
-            new AclCopier(target.security(), ledger, origin)
+            new AclCopier(target.security(), store, origin)
                     .copy(isWritable ? rules : AclTranslator.readOnly(rules), names, listener::onResult);
         } catch (SecurityDisabledException e) {
             throw new CopyException("cannot copy ACLs, because the source has no authorizer; omit --acls");

@@ -13,7 +13,7 @@ import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.checkpoint.Checkpoints;
 import io.millrace.copy.checkpoint.Checkpoints.Partition;
 import io.millrace.copy.checkpoint.StateFilter;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.LogReader;
 import io.millrace.copy.log.Origin;
 import io.millrace.copy.log.RecordCopier;
@@ -59,7 +59,7 @@ public final class Mirror implements AutoCloseable {
     private final CopyListener listener;
     private final Consumer<String> warn;
     private final String clusterId;
-    private final Ledger ledger;
+    private final CopierStore store;
     private final TopicCopier copies;
     private final GroupOffsetCopier groups;
     private final KafkaCluster source;
@@ -77,8 +77,8 @@ public final class Mirror implements AutoCloseable {
         refuseIf(
                 clusterId.equals(target.admin().describeCluster().clusterId()),
                 "the source and the target are the same cluster; name the target with --bootstrap-server");
-        this.ledger = Ledger.open(target, options.replicationFactor());
-        this.copies = new TopicCopier(target, ledger, clusterId, options.replicationFactor(), warn);
+        this.store = CopierStore.open(target, options.replicationFactor());
+        this.copies = new TopicCopier(target, store, clusterId, options.replicationFactor(), warn);
         this.groups = new GroupOffsetCopier(target);
         this.source = new KafkaCluster(options, target, Uuid::toString, listener);
         this.records = new RecordCopier(source.records(), target, new MigrationRules(), options.timeout());
@@ -138,7 +138,7 @@ public final class Mirror implements AutoCloseable {
                 topics.add(topic);
             }
         }
-        source.copyAcls(ledger, clusterId, copies.sourceIds().keySet(), /* isWritable= */ false);
+        source.copyAcls(store, clusterId, copies.sourceIds().keySet(), /* isWritable= */ false);
         refuseIf(topics.isEmpty(), "the source has no topic to copy; check --topics and the rights in --from-config");
         source.copySchemas(checkpoint, isCutover);
         records.update(topics);
@@ -223,7 +223,7 @@ public final class Mirror implements AutoCloseable {
         }
         importOtherGroupState(state);
         source.reserveSchemaIds();
-        source.copyAcls(ledger, clusterId, copies.sourceIds().keySet(), /* isWritable= */ true);
+        source.copyAcls(store, clusterId, copies.sourceIds().keySet(), /* isWritable= */ true);
         for (Topic topic : last.getTopicsList()) {
             copySettings(topic, name -> false);
             copies.setOrigin(topic.getName(), Origin.CUT_OVER);

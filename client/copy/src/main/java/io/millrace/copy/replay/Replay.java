@@ -17,7 +17,7 @@ import io.millrace.copy.CopyException;
 import io.millrace.copy.CopyListener;
 import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.checkpoint.Checkpoints;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.LogReader;
 import io.millrace.copy.log.Origin;
 import io.millrace.copy.replay.ExportSink.Schema;
@@ -100,11 +100,11 @@ public final class Replay {
                 "the file needs topics with at least these partition counts: " + missing
                         + "; create or enlarge them, or select others with --topics");
         LogReader logs = new LogReader(client);
-        Map<String, String> ledger = topics.containsKey(Ledger.TOPIC) ? new Ledger(client).reload() : Map.of();
+        Map<String, String> store = topics.containsKey(CopierStore.TOPIC) ? new CopierStore(client).reload() : Map.of();
         filter.firstOffsets().forEach((partition, first) -> {
             String uuid = Objects.requireNonNull(topics.get(partition.topic())).getUuid();
             long switchOffset =
-                    filter.switchOffsetOf(partition, Origin.of(uuid, ledger).isPresent());
+                    filter.switchOffsetOf(partition, Origin.of(uuid, store).isPresent());
             var bounds = client.backups().bounds(partition);
             listener.onProgress("comparing with " + partition);
             logs.forEachRecord(

@@ -7,7 +7,7 @@ import io.millrace.client.admin.StandbyAdmin.Status;
 import io.millrace.client.common.MillraceException;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.CopyListener;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.mirror.KafkaCluster;
 import io.millrace.copy.mirror.SourceOptions;
 import io.millrace.protocol.standby.ClusterRole;
@@ -109,16 +109,16 @@ public final class ClusterPair implements AutoCloseable {
 
     StandbySession openSession(CopierLease lease, Optional<ConnectedCluster> peer, boolean isPromoting) {
         MillraceClient target = here.copierClient(lease.role.version());
-        Ledger ledger = Ledger.open(target, options.replicationFactor());
+        CopierStore store = CopierStore.open(target, options.replicationFactor());
         Primary primary = peer.isPresent()
-                ? new MillracePrimary(peer.get().client(), target, ledger)
+                ? new MillracePrimary(peer.get().client(), target, store)
                 : new KafkaPrimary(
                         new KafkaCluster(options, target, id -> Long.toString(id.getLeastSignificantBits()), listener),
-                        ledger,
+                        store,
                         Lineage.originOf(lease.role),
                         isPromoting);
         try {
-            return new StandbySession(lease, primary, target, ledger, options, listener);
+            return new StandbySession(lease, primary, target, store, options, listener);
         } catch (RuntimeException e) {
             primary.close();
             throw e;

@@ -12,7 +12,7 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.CheckpointClient;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.LogReader;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.TopicPartition;
@@ -43,7 +43,7 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
 
     private final MillraceClient client;
     private final LogReader logs;
-    private final Ledger ledger;
+    private final CopierStore store;
     private final LongFunction<MillraceClient> newCopierClient;
     private final Duration timeout;
     private String address;
@@ -55,7 +55,7 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
             MillraceClient client, String address, LongFunction<MillraceClient> newCopierClient, Duration timeout) {
         this.client = client;
         this.logs = new LogReader(client);
-        this.ledger = new Ledger(client);
+        this.store = new CopierStore(client);
         this.address = address;
         this.newCopierClient = newCopierClient;
         this.timeout = timeout;
@@ -176,13 +176,13 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
     }
 
     @Override
-    public Map<String, String> readLedger() {
-        return hasLedger() ? Map.copyOf(ledger.reload()) : Map.of();
+    public Map<String, String> readCopierStore() {
+        return hasCopierStore() ? Map.copyOf(store.reload()) : Map.of();
     }
 
     @Override
-    public void writeLedger(long version, Map<String, String> changes) {
-        Ledger.open(copierClient(version), Admin.REPLICATION_FACTOR_DEFAULT).update(() -> changes);
+    public void writeCopierStore(long version, Map<String, String> changes) {
+        CopierStore.open(copierClient(version), Admin.REPLICATION_FACTOR_DEFAULT).update(() -> changes);
     }
 
     boolean supportsCheckpoints() {
@@ -209,8 +209,8 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
         });
     }
 
-    private boolean hasLedger() {
-        return describe().topics().stream().anyMatch(topic -> topic.name().equals(Ledger.TOPIC));
+    private boolean hasCopierStore() {
+        return describe().topics().stream().anyMatch(topic -> topic.name().equals(CopierStore.TOPIC));
     }
 
     @Override

@@ -38,7 +38,7 @@ public record Failback(ClusterPair pair, Optional<Exporter> exporter, boolean dr
         plan.deleted()
                 .forEach(topic -> listener.onResult(
                         "topic " + topic + " must be deleted here, and is copied again if the primary has it"));
-        Checkpoint takenOver = CheckpointStore.read(primary.describe().role().epoch() - 1, primary.readLedger())
+        Checkpoint takenOver = CheckpointStore.read(primary.describe().role().epoch() - 1, primary.readCopierStore())
                 .orElse(Checkpoint.getDefaultInstance());
         var content = new FailbackExport(pair.here.client(), primary.client(), plan.tails(), takenOver, dryRun);
         long count = exporter.filter(it -> !dryRun).orElse(ExportSink::count).save(content::writeTo);

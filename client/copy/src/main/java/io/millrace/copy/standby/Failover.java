@@ -30,17 +30,17 @@ public record Failover(
         pair.checkPeerId(role.peer().clusterId());
         if (role.acceptsWrites() && role.epoch() > 0) {
             if (role.offsetGap() > 0) {
-                Switchover.recordedEnds(own.topics(), Lineage.divergences(role.epoch() - 1, pair.here.readLedger()))
+                Switchover.recordedEnds(own.topics(), Lineage.divergences(role.epoch() - 1, pair.here.readCopierStore()))
                         .forEach((partition, copy) ->
                                 listener.onResult(partition + ": the copy ends at offset " + copy.end()));
             }
             listener.onResult("this cluster is already the primary");
         } else {
             Switchover.requireKind(role, Kind.STANDBY, Kind.PROMOTING, Kind.FAILING_BACK);
-            Map<String, String> ledger = pair.here.readLedger();
-            Rollback.requireCheckpoint(role, ledger, keepsAll);
+            Map<String, String> store = pair.here.readCopierStore();
+            Rollback.requireCheckpoint(role, store, keepsAll);
             boolean isAtomic = !keepsAll
-                    && CheckpointStore.read(role.epoch(), ledger)
+                    && CheckpointStore.read(role.epoch(), store)
                             .filter(Checkpoint::getAtomic)
                             .isPresent();
             long gap = gapOf(own);

@@ -2,7 +2,7 @@ package io.millrace.copy.standby;
 
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.Checkpoints.Partition;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.RecordSource;
 import io.millrace.copy.mirror.KafkaCluster;
 import io.millrace.protocol.v1.Checkpoint;
@@ -16,7 +16,7 @@ import java.util.function.ToLongFunction;
  *
  * @param isPromoting whether each checkpoint can be the last one
  */
-record KafkaPrimary(KafkaCluster cluster, Ledger ledger, String origin, boolean isPromoting) implements Primary {
+record KafkaPrimary(KafkaCluster cluster, CopierStore store, String origin, boolean isPromoting) implements Primary {
     @Override
     public RecordSource records() {
         return cluster.records();
@@ -34,7 +34,7 @@ record KafkaPrimary(KafkaCluster cluster, Ledger ledger, String origin, boolean 
 
     @Override
     public Checkpoint copyAhead(Checkpoint checkpoint, Checkpoint own, Set<String> topics, List<String> problems) {
-        Tasks.unlessRefused("ACLs", problems, () -> cluster.copyAcls(ledger, origin, topics, /* isWritable= */ true));
+        Tasks.unlessRefused("ACLs", problems, () -> cluster.copyAcls(store, origin, topics, /* isWritable= */ true));
         Tasks.unlessRefused("schemas", problems, () -> cluster.copySchemas(checkpoint, isPromoting));
         return checkpoint;
     }

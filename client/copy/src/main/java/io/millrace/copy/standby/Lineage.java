@@ -1,7 +1,7 @@
 package io.millrace.copy.standby;
 
 import io.millrace.client.admin.StandbyAdmin.TopicIdentity;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.Origin;
 import io.millrace.protocol.record.DiscardedRange;
 import io.millrace.protocol.standby.ClusterRole;
@@ -13,7 +13,7 @@ import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
- * The entries of the {@link Ledger} that say which records two clusters have in common. Pure.
+ * The entries of the {@link CopierStore} that say which records two clusters have in common. Pure.
  *
  * <pre>
  * UUID        {@link Origin}       the topic is a copy of that one
@@ -45,7 +45,7 @@ final class Lineage {
     record Divergence(long epoch, String copyId, String sourceId, List<PartitionEnd> partitions) {
         /** Release 2.1.0 has written {@code EPOCH COPY_ID SOURCE_ID END,END,...}. */
         static Divergence decode(String value) {
-            return Ledger.decode(value, Divergence.class).orElseGet(() -> {
+            return CopierStore.decode(value, Divergence.class).orElseGet(() -> {
                 String[] fields = value.split(" ", 4);
                 return new Divergence(
                         Long.parseLong(fields[0]),
@@ -72,17 +72,17 @@ final class Lineage {
     }
 
     /** Returns the id of the primary's topic of which this one is a true copy, or {@link #NO_SOURCE}. */
-    static String sourceOf(UUID topic, ClusterRole standby, Map<String, String> ledger) {
-        return Origin.of(topic.toString(), ledger)
-                .filter(origin -> origin.cluster().equals(originOf(standby)) && !ledger.containsKey(DOUBT + topic))
+    static String sourceOf(UUID topic, ClusterRole standby, Map<String, String> store) {
+        return Origin.of(topic.toString(), store)
+                .filter(origin -> origin.cluster().equals(originOf(standby)) && !store.containsKey(DOUBT + topic))
                 .map(Origin::topicId)
                 .orElse(NO_SOURCE);
     }
 
     /** Returns the divergences at the end of an epoch, by the UUID of the former copy. */
-    static Map<UUID, Divergence> divergences(long epoch, Map<String, String> ledger) {
+    static Map<UUID, Divergence> divergences(long epoch, Map<String, String> store) {
         Map<UUID, Divergence> found = new TreeMap<>();
-        ledger.forEach((key, value) -> {
+        store.forEach((key, value) -> {
             if (key.startsWith(END)) {
                 found.put(UUID.fromString(key.substring(END.length())), Divergence.decode(value));
             }
@@ -95,10 +95,10 @@ final class Lineage {
      * Returns the entries that an old primary takes over. They mark the users and groups that both clusters share, so
      * that it does not keep a deleted super user as one of its own.
      */
-    static Map<String, String> inherited(Map<String, String> ledger) {
-        Map<String, String> entries = new TreeMap<>(ledger);
-        entries.values().retainAll(Set.of(Ledger.COPIED));
-        entries.put(SYNCED, ledger.getOrDefault(SYNCED, ""));
+    static Map<String, String> inherited(Map<String, String> store) {
+        Map<String, String> entries = new TreeMap<>(store);
+        entries.values().retainAll(Set.of(CopierStore.COPIED));
+        entries.put(SYNCED, store.getOrDefault(SYNCED, ""));
         return entries;
     }
 }

@@ -13,7 +13,7 @@ import io.millrace.copy.checkpoint.Checkpoints;
 import io.millrace.copy.checkpoint.Checkpoints.Partition;
 import io.millrace.copy.checkpoint.LogTail;
 import io.millrace.copy.checkpoint.ScheduledMessages;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.RecordSource;
 import io.millrace.copy.log.RecordSource.Chunk;
 import io.millrace.copy.log.RecordSource.MissingOffsetException;
@@ -39,7 +39,7 @@ final class MillracePrimary implements Primary, RecordSource {
 
     private final MillraceClient client;
     private final MillraceClient standby;
-    private final Ledger ledger;
+    private final CopierStore store;
     private final CheckpointClient source;
     private final CheckpointClient target;
     private final RegistryCopier schemas;
@@ -55,10 +55,10 @@ final class MillracePrimary implements Primary, RecordSource {
     private long nextPauseMillis = Long.MIN_VALUE;
     private List<String> pauseFailure = List.of();
 
-    MillracePrimary(MillraceClient client, MillraceClient standby, Ledger ledger) {
+    MillracePrimary(MillraceClient client, MillraceClient standby, CopierStore store) {
         this.client = client;
         this.standby = standby;
-        this.ledger = ledger;
+        this.store = store;
         this.source = new CheckpointClient(client);
         this.target = new CheckpointClient(standby);
         this.schemas = new RegistryCopier(source, target);
@@ -104,11 +104,7 @@ final class MillracePrimary implements Primary, RecordSource {
     @Override
     public Checkpoint copyAhead(Checkpoint checkpoint, Checkpoint own, Set<String> topics, List<String> problems) {
         ifChanged(
-                StateItem.Kind.SECURITY,
-                checkpoint,
-                own,
-                problems,
-                new SecurityCopier(standby, ledger, problems)::copy);
+                StateItem.Kind.SECURITY, checkpoint, own, problems, new SecurityCopier(standby, store, problems)::copy);
         if (checkpoint.getUnavailableCount() > 0) {
             return checkpoint;
         }

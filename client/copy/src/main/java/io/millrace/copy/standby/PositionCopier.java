@@ -6,7 +6,7 @@ import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.checkpoint.Checkpoints;
 import io.millrace.copy.checkpoint.StateFilter;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.GroupTimeouts;
@@ -25,7 +25,7 @@ import java.util.stream.IntStream;
  * The application of a checkpoint's consumer groups, share groups and routes to a standby. It writes the differences
  * from the standby's actual state, so a repetition also repairs an application that a crash has interrupted.
  */
-record PositionCopier(CheckpointClient target, Ledger ledger) {
+record PositionCopier(CheckpointClient target, CopierStore store) {
     private static final String GROUP_KEY = "group ";
 
     /** With the longest metadata, a request has about 1 MiB. */
@@ -70,7 +70,7 @@ record PositionCopier(CheckpointClient target, Ledger ledger) {
             // The consumers of the standby can have groups of their own.
             remaining.values().stream()
                     .filter(it -> kind != StateItem.Kind.GROUP
-                            || !ledger.get(GROUP_KEY + it.getName()).isEmpty())
+                            || !store.get(GROUP_KEY + it.getName()).isEmpty())
                     .forEach(deletions::add);
         }
         // Deletions come first, because a new route could form a cycle with an obsolete one.
@@ -79,8 +79,8 @@ record PositionCopier(CheckpointClient target, Ledger ledger) {
                         .map(it -> List.of(Checkpoints.keyOf(it).build()))
                         .toList(),
                 problems);
-        ledger.put(groupKeys(deletions), "");
-        ledger.put(groupKeys(checkpoint.getItemsList()), Ledger.COPIED);
+        store.put(groupKeys(deletions), "");
+        store.put(groupKeys(checkpoint.getItemsList()), CopierStore.COPIED);
         writeAll(changes, problems);
         return problems;
     }

@@ -11,7 +11,7 @@ import io.millrace.copy.CopyListener;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.checkpoint.Checkpoints;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.LogReader;
 import io.millrace.copy.log.Origin;
 import io.millrace.copy.replay.ExportSink;
@@ -59,12 +59,12 @@ record Rollback(MillraceClient client, ClusterRole role, boolean keepsAll, Expor
 
     /** @param ends the ends of the sealed copies */
     Map<TopicPartition, PartitionEnd> run(Map<TopicPartition, Long> ends) {
-        Ledger ledger = Ledger.open(client, Admin.REPLICATION_FACTOR_DEFAULT);
+        CopierStore store = CopierStore.open(client, Admin.REPLICATION_FACTOR_DEFAULT);
         Map<TopicPartition, PartitionEnd> result =
                 new ConcurrentSkipListMap<>(Maps.transformValues(ends, PartitionEnd::at));
-        Checkpoint stored = CheckpointStore.read(role.epoch(), ledger.entries()).orElse(null);
+        Checkpoint stored = CheckpointStore.read(role.epoch(), store.entries()).orElse(null);
         if (stored == null) {
-            requireCheckpoint(role, ledger.entries(), keepsAll);
+            requireCheckpoint(role, store.entries(), keepsAll);
             return result;
         }
         CheckpointClient standby = new CheckpointClient(client);
@@ -72,7 +72,7 @@ record Rollback(MillraceClient client, ClusterRole role, boolean keepsAll, Expor
         Map<String, Topic> copies = Checkpoints.topicsOf(own);
         Checkpoint checkpoint =
                 StandbySession.withTopics(stored, topic -> Optional.ofNullable(copies.get(topic.getName()))
-                        .flatMap(copy -> Origin.of(copy.getUuid(), ledger.entries()))
+                        .flatMap(copy -> Origin.of(copy.getUuid(), store.entries()))
                         .filter(origin -> origin.topicId().equals(topic.getId()))
                         .isPresent());
         // A partition that is newer than the checkpoint has the empty log there.
@@ -94,12 +94,12 @@ record Rollback(MillraceClient client, ClusterRole role, boolean keepsAll, Expor
             export(result, ends);
         }
         if (own.getUnavailableCount() == 0) {
-            new PositionCopier(standby, ledger)
+            new PositionCopier(standby, store)
                     .apply(checkpoint, own)
                     .forEach(problem -> listener.onWarning(problem
                             + ". Its position may not match the records; check it before you start its consumers"));
-            ledger.update(
-                    () -> CheckpointStore.write(role.epoch(), withScheduledMessagesOf(own, stored), ledger.entries()));
+            store.update(
+                    () -> CheckpointStore.write(role.epoch(), withScheduledMessagesOf(own, stored), store.entries()));
         } else {
             String problem = "cannot check the positions: " + String.join("; ", own.getUnavailableList());
             refuseIf(!keepsAll, problem + ". To fail over without exactly-once, add --keep-all");
@@ -117,11 +117,11 @@ record Rollback(MillraceClient client, ClusterRole role, boolean keepsAll, Expor
         return withReadableEnds(result, copies);
     }
 
-    static void requireCheckpoint(ClusterRole role, Map<String, String> ledger, boolean keepsAll) {
+    static void requireCheckpoint(ClusterRole role, Map<String, String> store, boolean keepsAll) {
         refuseIf(
                 !keepsAll
-                        && CheckpointStore.isExpected(ledger)
-                        && CheckpointStore.read(role.epoch(), ledger).isEmpty(),
+                        && CheckpointStore.isExpected(store)
+                        && CheckpointStore.read(role.epoch(), store).isEmpty(),
                 "this standby has no complete checkpoint yet, so records, positions and parts of"
                         + " transactions may be missing. To fail over with what has been copied, add --keep-all");
     }

@@ -7,7 +7,7 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.Tasks;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.protobuf.AclConversions;
 import io.millrace.protocol.protobuf.CertificateConversions;
@@ -37,7 +37,7 @@ import java.util.stream.Collectors;
  * One copy of the users, ACLs, revocations and quotas. The standby keeps its own super users, so that its operators are
  * not locked out, and its own revocations, which can name the certificates of its brokers.
  */
-record SecurityCopier(MillraceClient target, Ledger ledger, List<String> problems) {
+record SecurityCopier(MillraceClient target, CopierStore store, List<String> problems) {
     private static final int ACLS_PER_REQUEST = 1_000;
     private static final Quota REMOVE_LIMITS = new Quota(
             OptionalLong.of(0), OptionalLong.of(0), OptionalInt.of(0), OptionalDouble.of(0), OptionalDouble.of(0));
@@ -56,11 +56,11 @@ record SecurityCopier(MillraceClient target, Ledger ledger, List<String> problem
                 problems.add("cannot copy users and ACLs: security is disabled in the standby; enable it");
             }
         }
-        ledger.put(
+        store.put(
                 wanted.keySet().stream()
                         .filter(key -> key.startsWith("revocation "))
                         .toList(),
-                Ledger.COPIED);
+                CopierStore.COPIED);
         wanted.forEach((key, entry) -> {
             StateEntry old = current.remove(key);
             if (!entry.equals(old) && (old == null || !isOwn(key, old))) {
@@ -88,9 +88,7 @@ record SecurityCopier(MillraceClient target, Ledger ledger, List<String> problem
     }
 
     private boolean isOwn(String key, StateEntry entry) {
-        return !entry.hasQuota()
-                && ledger.get(key).isEmpty()
-                && (entry.hasRevocation() || isSuperUser(entry.getUser()));
+        return !entry.hasQuota() && store.get(key).isEmpty() && (entry.hasRevocation() || isSuperUser(entry.getUser()));
     }
 
     /** The brokers' settings can name further super users. */
@@ -108,7 +106,7 @@ record SecurityCopier(MillraceClient target, Ledger ledger, List<String> problem
                     .mergeFrom(entry.getQuota());
             target.security().alterQuota(entity, QuotaConversions.limits(all.build()));
         } else {
-            ledger.put(List.of(key), Ledger.COPIED);
+            store.put(List.of(key), CopierStore.COPIED);
             if (!target.backups().importState(Bytes.wrap(entry.toByteArray()))) {
                 problems.add("cannot copy " + key + ": it was created in the standby at the same time");
             }
@@ -122,7 +120,7 @@ record SecurityCopier(MillraceClient target, Ledger ledger, List<String> problem
             case USER -> admin.deleteUser(entry.getUser().getName());
             default -> admin.unrevokeCertificate(certificateOf(entry));
         }
-        ledger.put(List.of(key), "");
+        store.put(List.of(key), "");
     }
 
     /** A broker with old metadata would let a paused copier undo the changes of a new primary. */

@@ -11,7 +11,7 @@ import io.millrace.copy.checkpoint.Checkpoints;
 import io.millrace.copy.checkpoint.Checkpoints.Partition;
 import io.millrace.copy.checkpoint.ScheduledMessages;
 import io.millrace.copy.checkpoint.StaleCheckpointException;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.RecordCopier;
 import io.millrace.copy.mirror.KafkaCluster;
 import io.millrace.copy.mirror.SourceOptions;
@@ -72,7 +72,7 @@ final class StandbySession implements AutoCloseable {
     private final CopierLease lease;
     private final Primary primary;
     private final CheckpointClient standby;
-    private final Ledger ledger;
+    private final CopierStore store;
     private final StandbyTopics topics;
     private final RecordCopier records;
     private final Duration timeout;
@@ -101,20 +101,20 @@ final class StandbySession implements AutoCloseable {
             CopierLease lease,
             Primary primary,
             MillraceClient target,
-            Ledger ledger,
+            CopierStore store,
             SourceOptions options,
             CopyListener listener) {
         this.lease = lease;
         this.primary = primary;
         this.standby = new CheckpointClient(target);
-        this.ledger = ledger;
+        this.store = store;
         this.timeout = options.timeout();
         this.listener = listener;
         this.topics = new StandbyTopics(
-                target, lease.role, ledger, options.replicationFactor(), primary.hasAtomicCheckpoints(), listener);
+                target, lease.role, store, options.replicationFactor(), primary.hasAtomicCheckpoints(), listener);
         this.records = new RecordCopier(primary.records(), target, topics, timeout);
-        if (!CheckpointStore.isExpected(ledger.entries())) {
-            ledger.update(() -> CheckpointStore.none(lease.role.epoch()));
+        if (!CheckpointStore.isExpected(store.entries())) {
+            store.update(() -> CheckpointStore.none(lease.role.epoch()));
         }
         lease.progress.setLags(records::lags);
     }
@@ -122,7 +122,7 @@ final class StandbySession implements AutoCloseable {
     /** Deletes a copy, so that it is copied again. The stored checkpoint needs its records, and is given up first. */
     void recopy(String topic) {
         if (topics.sourceIds().containsKey(topic)) {
-            ledger.update(() -> CheckpointStore.none(lease.role.epoch()));
+            store.update(() -> CheckpointStore.none(lease.role.epoch()));
             topics.delete(topic);
         }
     }
@@ -245,7 +245,8 @@ final class StandbySession implements AutoCloseable {
     }
 
     /**
-     * Stops all copies if the primary's address leads to another cluster. Returns the checkpoint without the ledger.
+     * Stops all copies if the primary's address leads to another cluster. Returns the checkpoint without the topic
+     * of the copier store.
      */
     private Checkpoint checked(Checkpoint checkpoint) {
         try {
@@ -257,7 +258,7 @@ final class StandbySession implements AutoCloseable {
             records.update(List.of());
             throw e;
         }
-        return withTopics(checkpoint, topic -> !topic.getName().equals(Ledger.TOPIC));
+        return withTopics(checkpoint, topic -> !topic.getName().equals(CopierStore.TOPIC));
     }
 
     static Checkpoint withTopics(Checkpoint checkpoint, Predicate<Topic> isKept) {
@@ -317,10 +318,10 @@ final class StandbySession implements AutoCloseable {
             checkpoint.getTopicsList().stream().filter(this::isRecreated).forEach(it -> topics.delete(it.getName()));
             return problems;
         }
-        ledger.update(() -> CheckpointStore.write(lease.role.epoch(), checkpoint, ledger.entries()));
+        store.update(() -> CheckpointStore.write(lease.role.epoch(), checkpoint, store.entries()));
         removeFinishedMessages(complete, problems);
         copyGaps(checkpoint, state);
-        problems.addAll(new PositionCopier(standby, ledger).apply(checkpoint, state));
+        problems.addAll(new PositionCopier(standby, store).apply(checkpoint, state));
         // A checkpoint reads all logs at once. It can see that an input was deleted, and miss the output that was
         // written
         // just before. Only the next checkpoint is certain to have that output.

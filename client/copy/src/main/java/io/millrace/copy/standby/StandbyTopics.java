@@ -9,7 +9,7 @@ import io.millrace.copy.CopyListener;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.Checkpoints;
 import io.millrace.copy.checkpoint.Checkpoints.Partition;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.RecordCopier;
 import io.millrace.copy.log.TopicCopier;
 import io.millrace.copy.mirror.KafkaCluster;
@@ -46,7 +46,7 @@ final class StandbyTopics implements RecordCopier.Rules {
 
     private final MillraceClient client;
     private final ClusterRole role;
-    private final Ledger ledger;
+    private final CopierStore store;
     private final TopicCopier copies;
     private final boolean followsCheckpoints;
     private final CopyListener listener;
@@ -63,15 +63,15 @@ final class StandbyTopics implements RecordCopier.Rules {
     StandbyTopics(
             MillraceClient client,
             ClusterRole role,
-            Ledger ledger,
+            CopierStore store,
             int replicationFactor,
             boolean followsCheckpoints,
             CopyListener listener) {
         this.client = client;
         this.role = role;
-        this.ledger = ledger;
+        this.store = store;
         this.copies =
-                new TopicCopier(client, ledger, Lineage.originOf(role), replicationFactor, listener.warningOnce());
+                new TopicCopier(client, store, Lineage.originOf(role), replicationFactor, listener.warningOnce());
         this.followsCheckpoints = followsCheckpoints;
         this.listener = listener;
         copies.reload();
@@ -138,7 +138,7 @@ final class StandbyTopics implements RecordCopier.Rules {
     void delete(String topic) {
         String doubt = Lineage.DOUBT + copies.uuidOf(topic);
         copies.delete(topic);
-        ledger.put(List.of(doubt), "");
+        store.put(List.of(doubt), "");
         uuids.remove(topic);
         listener.onResult("deleted the copy of topic " + topic);
     }
@@ -176,9 +176,9 @@ final class StandbyTopics implements RecordCopier.Rules {
             oldest = Math.min(oldest, syncedMillisOf(partition));
             precision = Math.min(precision, tombstoneMillis(partition) / 20);
         }
-        if (ledger.get(Lineage.SYNCED).isEmpty()
-                || Math.abs(oldest - Long.parseLong(ledger.get(Lineage.SYNCED))) > precision) {
-            ledger.put(List.of(Lineage.SYNCED), Long.toString(oldest));
+        if (store.get(Lineage.SYNCED).isEmpty()
+                || Math.abs(oldest - Long.parseLong(store.get(Lineage.SYNCED))) > precision) {
+            store.put(List.of(Lineage.SYNCED), Long.toString(oldest));
         }
         Set<String> names = topics.stream().map(Topic::getName).collect(Collectors.toSet());
         List.of(syncedMillis, sealedOffsets)
@@ -191,7 +191,7 @@ final class StandbyTopics implements RecordCopier.Rules {
     }
 
     private long syncedMillisOf(Partition partition) {
-        String stored = ledger.get(Lineage.SYNCED);
+        String stored = store.get(Lineage.SYNCED);
         return syncedMillis.getOrDefault(
                 partition.name(), stored.isEmpty() ? System.currentTimeMillis() : Long.parseLong(stored));
     }
@@ -214,7 +214,7 @@ final class StandbyTopics implements RecordCopier.Rules {
     /** Returns why copies may differ from their sources. */
     List<String> doubts() {
         return uuids.values().stream()
-                .map(uuid -> ledger.get(Lineage.DOUBT + uuid))
+                .map(uuid -> store.get(Lineage.DOUBT + uuid))
                 .filter(it -> !it.isEmpty())
                 .toList();
     }
@@ -262,7 +262,7 @@ final class StandbyTopics implements RecordCopier.Rules {
         String topic = partition.topic().getName();
         String doubt =
                 "the copy of topic '" + topic + "' " + reason + "; run 'millrace standby start --recopy " + topic + "'";
-        ledger.put(List.of(Lineage.DOUBT + uuids.get(topic)), doubt);
+        store.put(List.of(Lineage.DOUBT + uuids.get(topic)), doubt);
         return doubt;
     }
 }

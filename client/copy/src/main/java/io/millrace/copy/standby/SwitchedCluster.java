@@ -38,10 +38,10 @@ interface SwitchedCluster {
     /** Returns the first committed record of an offset range. */
     Optional<StoredRecord> firstRecord(TopicPartition partition, long from, long until);
 
-    Map<String, String> readLedger();
+    Map<String, String> readCopierStore();
 
     /** An empty value deletes its entry. */
-    void writeLedger(long version, Map<String, String> changes);
+    void writeCopierStore(long version, Map<String, String> changes);
 
     /** Records that partitions end with these gaps, so that the gaps count as neither lag nor loss. */
     void addGaps(long version, Map<TopicPartition, OffsetGaps.Gap> gaps);

@@ -8,7 +8,7 @@ import io.millrace.client.admin.StandbyAdmin.SealTarget;
 import io.millrace.client.admin.StandbyAdmin.Status;
 import io.millrace.client.admin.StandbyAdmin.TopicIdentity;
 import io.millrace.copy.CopyException;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.Origin;
 import io.millrace.copy.replay.FailbackExport;
 import io.millrace.copy.standby.Lineage.Divergence;
@@ -63,7 +63,7 @@ record Switchover(SwitchedCluster here, String process) {
      * @param tails the records that only the old primary has
      * @param seals the partitions that discard their tails and continue
      * @param gaps the gaps with which these partitions end
-     * @param origins the ledger entries that make these topics copies
+     * @param origins the copier store entries that make these topics copies
      * @param deleted the topics that cannot continue
      */
     record FailbackPlan(
@@ -154,11 +154,11 @@ record Switchover(SwitchedCluster here, String process) {
         ClusterRole role = stopCopying(current, offsetGap, List.of());
         Status own = here.describe();
         List<TopicIdentity> topics = topicsOf(own);
-        // The ledger is sealed too, so that a paused copier cannot store a further checkpoint.
+        // The copier store is sealed too, so that a paused copier cannot store a further checkpoint.
         Map<TopicPartition, Long> sealed = endsOf(here.seal(role.version(), plainSeals(own.topics())));
-        sealed.keySet().removeIf(partition -> partition.topic().equals(Ledger.TOPIC));
+        sealed.keySet().removeIf(partition -> partition.topic().equals(CopierStore.TOPIC));
         Map<TopicPartition, PartitionEnd> ends =
-                recordedEnds(topics, Lineage.divergences(role.epoch(), here.readLedger()));
+                recordedEnds(topics, Lineage.divergences(role.epoch(), here.readCopierStore()));
         if (ends.size() < sealed.size()) {
             ends = recordEnds(role, topics, cut.apply(role, sealed));
         }
@@ -179,27 +179,27 @@ record Switchover(SwitchedCluster here, String process) {
     /**
      * Stores the ends that are not stored yet, and returns all. If this attempt was paused, a second one may have
      * skipped the gaps meanwhile, and the given ends are then too high. The second one has stored the true ends first,
-     * so the ledger is read after the ends, and its entries win.
+     * so the copier store is read after the ends, and its entries win.
      */
     private Map<TopicPartition, PartitionEnd> recordEnds(
             ClusterRole role, List<TopicIdentity> topics, Map<TopicPartition, PartitionEnd> ends) {
-        Map<String, String> ledger = here.readLedger();
-        Map<UUID, Divergence> recorded = Lineage.divergences(role.epoch(), ledger);
+        Map<String, String> store = here.readCopierStore();
+        Map<UUID, Divergence> recorded = Lineage.divergences(role.epoch(), store);
         Map<String, String> changes = new TreeMap<>();
         for (TopicIdentity topic : topics) {
             if (!recorded.containsKey(topic.uuid())) {
                 var added = new Divergence(
                         role.epoch(),
                         Lineage.topicId(topic),
-                        Lineage.sourceOf(topic.uuid(), role, ledger),
+                        Lineage.sourceOf(topic.uuid(), role, store),
                         partitionsOf(topic)
                                 .map(it -> Objects.requireNonNull(ends.get(it)))
                                 .toList());
                 recorded.put(topic.uuid(), added);
-                changes.put(Lineage.END + topic.uuid(), Ledger.encode(added));
+                changes.put(Lineage.END + topic.uuid(), CopierStore.encode(added));
             }
         }
-        here.writeLedger(role.version(), changes);
+        here.writeCopierStore(role.version(), changes);
         return recordedEnds(topics, recorded);
     }
 
@@ -213,7 +213,7 @@ record Switchover(SwitchedCluster here, String process) {
             here.changeRole(role);
         }
         for (TopicIdentity topic : dropped) {
-            here.writeLedger(role.version(), Map.of(Lineage.END + topic.uuid(), ""));
+            here.writeCopierStore(role.version(), Map.of(Lineage.END + topic.uuid(), ""));
             here.deleteTopic(role.version(), topic.name());
         }
         return role;
@@ -279,7 +279,7 @@ record Switchover(SwitchedCluster here, String process) {
         }
         here.seal(role.version(), plan.seals());
         here.addGaps(role.version(), plan.gaps());
-        here.writeLedger(role.version(), plan.origins());
+        here.writeCopierStore(role.version(), plan.origins());
         for (String topic : plan.deleted()) {
             here.deleteTopic(role.version(), topic);
         }
@@ -300,18 +300,18 @@ record Switchover(SwitchedCluster here, String process) {
 
     private FailbackPlan planFailback(
             List<TopicIdentity> topics, Map<TopicPartition, Long> ends, Status primary, SwitchedCluster other) {
-        Map<String, String> ledger = other.readLedger();
+        Map<String, String> store = other.readCopierStore();
         Set<String> remaining = primary.topics().stream().map(Lineage::topicId).collect(Collectors.toSet());
         Set<String> unflushed = here.unflushedTopics();
         Map<String, Divergence> bySource = new HashMap<>();
-        Lineage.divergences(primary.role().epoch() - 1, ledger).values().forEach(it -> bySource.put(it.sourceId(), it));
+        Lineage.divergences(primary.role().epoch() - 1, store).values().forEach(it -> bySource.put(it.sourceId(), it));
         Set<String> compacted = here.compactedTopics();
         long gap = primary.role().offsetGap();
         String origin = Lineage.originOf(primary.role().withPeer(new Peer(primary.clusterId(), "")));
         var plan = new FailbackPlan(
                 new ArrayList<>(), new ArrayList<>(), new TreeMap<>(), new TreeMap<>(), new ArrayList<>());
         plan.origins().putAll(CheckpointStore.none(primary.role().epoch()));
-        plan.origins().putAll(Lineage.inherited(ledger));
+        plan.origins().putAll(Lineage.inherited(store));
         for (TopicIdentity topic : topics) {
             Divergence divergence = bySource.get(Lineage.topicId(topic));
             List<PartitionEnd> common = divergence == null ? List.of() : divergence.partitions();
@@ -359,7 +359,7 @@ record Switchover(SwitchedCluster here, String process) {
                                             common.get(i).readableEnd(),
                                             seals.get(i).skipTo()));
                 }
-                plan.origins().put(topic.uuid().toString(), Ledger.encode(new Origin(origin, divergence.copyId())));
+                plan.origins().put(topic.uuid().toString(), CopierStore.encode(new Origin(origin, divergence.copyId())));
                 plan.origins().put(Lineage.DOUBT + topic.uuid(), "");
             } else {
                 plan.deleted().add(topic.name());
@@ -399,7 +399,7 @@ record Switchover(SwitchedCluster here, String process) {
 
     static List<TopicIdentity> topicsOf(Status cluster) {
         return cluster.topics().stream()
-                .filter(topic -> !topic.name().equals(Ledger.TOPIC))
+                .filter(topic -> !topic.name().equals(CopierStore.TOPIC))
                 .toList();
     }
 

@@ -13,23 +13,23 @@ import org.junit.jupiter.api.Test;
 class CheckpointStoreTest {
     @Test
     void crashAtAnyWriteLeavesTheOldOrTheNewCheckpoint() {
-        Map<String, String> ledger = new HashMap<>(CheckpointStore.none(1));
+        Map<String, String> store = new HashMap<>(CheckpointStore.none(1));
         Optional<Checkpoint> old = Optional.empty();
         for (int size : List.of(50_000, 10, 20, 90_000, 30_000)) {
             Checkpoint next = Checkpoint.newBuilder()
                     .addTopics(Checkpoint.Topic.newBuilder().setName("t".repeat(size)))
                     .build();
-            for (var write : CheckpointStore.write(1, next, ledger).entrySet()) {
-                assertThat(CheckpointStore.read(1, ledger)).isEqualTo(old);
-                ledger.compute(write.getKey(), (key, before) -> write.getValue().isEmpty() ? null : write.getValue());
+            for (var write : CheckpointStore.write(1, next, store).entrySet()) {
+                assertThat(CheckpointStore.read(1, store)).isEqualTo(old);
+                store.compute(write.getKey(), (key, before) -> write.getValue().isEmpty() ? null : write.getValue());
             }
-            old = CheckpointStore.read(1, ledger);
+            old = CheckpointStore.read(1, store);
             assertThat(old).contains(next);
-            assertThat(CheckpointStore.write(1, next, ledger))
+            assertThat(CheckpointStore.write(1, next, store))
                     .as("an idle standby writes nothing")
                     .isEmpty();
         }
-        assertThat(CheckpointStore.read(2, ledger)).as("in the next epoch").isEmpty();
+        assertThat(CheckpointStore.read(2, store)).as("in the next epoch").isEmpty();
     }
 
     @Test

@@ -27,7 +27,7 @@ public record ClusterRole(Kind kind, long epoch, long version, Peer peer, long o
     public static final String VERSION_HEADER = "millrace-role-version";
 
     /** The topic in which the copier records what the two clusters have in common. */
-    public static final String LEDGER_TOPIC = "millrace-mirror";
+    public static final String COPIER_STORE_TOPIC = "millrace-mirror";
 
     /** The largest gap. It takes 513 empty batches. */
     public static final long OFFSET_GAP_MAX = 1L << 40;

@@ -50,7 +50,7 @@ final class ModelCluster implements SwitchedCluster {
     static final String UNFLUSHED = "unflushed";
 
     final Map<String, ModelTopic> topics = new TreeMap<>();
-    final Map<String, String> ledger = new TreeMap<>();
+    final Map<String, String> store = new TreeMap<>();
     private final List<ClusterRole> roles = new ArrayList<>(List.of(ClusterRole.INITIAL));
     private final String id;
     private final Random random;
@@ -139,16 +139,16 @@ final class ModelCluster implements SwitchedCluster {
     }
 
     @Override
-    public Map<String, String> readLedger() {
+    public Map<String, String> readCopierStore() {
         beforeCall.run();
-        return new TreeMap<>(ledger);
+        return new TreeMap<>(store);
     }
 
     @Override
-    public void writeLedger(long version, Map<String, String> changes) {
+    public void writeCopierStore(long version, Map<String, String> changes) {
         call(version);
-        ledger.putAll(changes);
-        ledger.values().removeIf(String::isEmpty);
+        store.putAll(changes);
+        store.values().removeIf(String::isEmpty);
     }
 
     @Override

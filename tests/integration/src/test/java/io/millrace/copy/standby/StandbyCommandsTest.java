@@ -11,7 +11,7 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.copy.CopyException;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.LogReader;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
@@ -102,7 +102,7 @@ class StandbyCommandsTest {
     private static List<String> contents(MillraceClient client) {
         List<String> lines = new ArrayList<>();
         for (var topic : client.admin().listTopics(false)) {
-            if (!topic.name().equals(Ledger.TOPIC)) {
+            if (!topic.name().equals(CopierStore.TOPIC)) {
                 lines.add(topic.name() + " " + topic.partitions().size() + " "
                         + topic.configs().get("segment.ms"));
                 var reader = client.reader(topic.name(), 0);
@@ -216,7 +216,7 @@ class StandbyCommandsTest {
                 .bootstrap(WEST.cluster().bootstrap())
                 .roleVersion(version)
                 .build()) {
-            Ledger.open(copier, 1).put(List.of(Lineage.SYNCED), "1");
+            CopierStore.open(copier, 1).put(List.of(Lineage.SYNCED), "1");
 
             assertThat(run(WEST, "promote")).startsWith("1 ").contains("delete.retention.ms", "--recopy table");
             assertThatThrownBy(() -> copier.admin().deleteTopic("table")).hasMessageContaining("changed the role");

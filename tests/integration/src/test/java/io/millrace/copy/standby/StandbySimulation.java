@@ -4,7 +4,7 @@ import static io.millrace.copy.CopyException.refuseIf;
 
 import io.millrace.client.admin.StandbyAdmin.Status;
 import io.millrace.copy.CopyException;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.Origin;
 import io.millrace.copy.standby.ModelCluster.ModelTopic;
 import io.millrace.protocol.standby.ClusterRole;
@@ -167,12 +167,12 @@ public final class StandbySimulation {
         ModelCluster target = copier.target;
         other(target).topics.forEach((name, source) -> {
             String origin =
-                    Ledger.encode(new Origin(Lineage.originOf(copier.held), "" + source.uuid.getMostSignificantBits()));
+                    CopierStore.encode(new Origin(Lineage.originOf(copier.held), "" + source.uuid.getMostSignificantBits()));
             if (!target.topics.containsKey(name) && target.role().equals(copier.held)) {
-                target.ledger.put(target.create(name).uuid.toString(), origin);
+                target.store.put(target.create(name).uuid.toString(), origin);
             }
             ModelTopic copy = target.topic(name);
-            refuseIf(!origin.equals(target.ledger.get(copy.uuid.toString())), "the topic is not a copy");
+            refuseIf(!origin.equals(target.store.get(copy.uuid.toString())), "the topic is not a copy");
             refuseIf(!target.admits(copy, copier.held.version(), !toTheEnd), "the copier is fenced");
             refuseIf(copy.end > source.end, "the copy is longer than its source");
             long until = toTheEnd ? source.end : random.nextLong(copy.end, source.end + 1);

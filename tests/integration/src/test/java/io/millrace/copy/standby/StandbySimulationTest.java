@@ -2,7 +2,7 @@ package io.millrace.copy.standby;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.replay.FailbackExport;
 import io.millrace.partition.producer.Seal;
 import io.millrace.protocol.standby.ClusterRole;
@@ -35,7 +35,7 @@ class StandbySimulationTest {
                     SWITCHOVER,
                     "ends.size() < sealed.size()) {",
                     "true) { for (var it : topics)"
-                            + " here.writeLedger(role.version(), Map.of(Lineage.END + it.uuid(), \"\"));"),
+                            + " here.writeCopierStore(role.version(), Map.of(Lineage.END + it.uuid(), \"\"));"),
             new Patch(SWITCHOVER, "here.seal(role.version(), seals);", ""),
             new Patch(SWITCHOVER, "end > from ? from : from + gap", "from + gap"),
             new Patch(SWITCHOVER, "&& end - from <= gap", ""),
@@ -69,8 +69,8 @@ class StandbySimulationTest {
         var failover = new Switchover(west, "failover");
         west.changeRole(failover.checkStart(west.describe(), new ClusterRole.Peer("east", "east"), east.role()));
         var copy = west.create(ModelCluster.UNFLUSHED);
-        west.ledger.put(copy.uuid.toString(), "east/0 " + original.uuid.getMostSignificantBits());
-        west.ledger.put("user ops", Ledger.COPIED);
+        west.store.put(copy.uuid.toString(), "east/0 " + original.uuid.getMostSignificantBits());
+        west.store.put("user ops", CopierStore.COPIED);
         IntStream.range(0, 20).forEach(value -> copy.stored.put(copy.end++, value));
         IntStream.range(0, end).forEach(value -> original.stored.put(original.end++, value < 10 ? value : 100 + value));
         failover.becomePrimary(west.role(), 1_000, Switchover.Cut.KEEP_ALL);
@@ -80,6 +80,6 @@ class StandbySimulationTest {
 
         assertThat(tails).singleElement().matches(it -> it.from() > 0 && it.from() <= 10 && it.until() == end);
         assertThat(east.topics).as("the topic is copied again").isEmpty();
-        assertThat(east.ledger).as("a shared super user is not its own").containsKey("user ops");
+        assertThat(east.store).as("a shared super user is not its own").containsKey("user ops");
     }
 }

@@ -7,7 +7,7 @@ import io.millrace.copy.CopyListener;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.checkpoint.Checkpoints;
-import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.mirror.SourceOptions;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.Checkpoint;
@@ -37,11 +37,11 @@ final class SteppedCopier implements AutoCloseable {
                         primary.describe().role());
         lease = new CopierLease(standby.standby(), role, new CopyProgress(true), CopyListener.NONE);
         target = connect.apply(role.version());
-        Ledger ledger = Ledger.open(target, 1);
+        CopierStore store = CopierStore.open(target, 1);
         Pattern all = Pattern.compile(".*");
         var options = new SourceOptions("", null, Await.TIMEOUT, all, all, 1, false, null, null, all);
         session = new StandbySession(
-                lease, new MillracePrimary(source, target, ledger), target, ledger, options, CopyListener.NONE);
+                lease, new MillracePrimary(source, target, store), target, store, options, CopyListener.NONE);
     }
 
     /** Returns when the standby has applied a checkpoint that started after this call. */

@@ -7,7 +7,7 @@ import io.millrace.node.storage.DataDirectory;
 import io.millrace.raft.log.storage.DiskOperations;
 import io.millrace.raft.log.storage.OutOfSpace;
 import io.millrace.raft.transport.PeerConnections;
-import io.millrace.raft.transport.Vitals;
+import io.millrace.raft.transport.PeerHealth;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
@@ -58,7 +58,7 @@ public final class ProgressMonitor implements AutoCloseable {
 
     private volatile @Nullable Executor dispatcher;
     private volatile @Nullable String diskError;
-    private volatile Vitals own = Vitals.UNKNOWN;
+    private volatile PeerHealth own = PeerHealth.UNKNOWN;
 
     // Confined to step().
     private long diskWorkedMillis;
@@ -88,10 +88,10 @@ public final class ProgressMonitor implements AutoCloseable {
     }
 
     /** Returns the brokers that report a problem with their progress, including this one, by id. */
-    public Map<Integer, Vitals> problems() {
-        Map<Integer, Vitals> all = new TreeMap<>(sources.peers.vitals());
+    public Map<Integer, PeerHealth> problems() {
+        Map<Integer, PeerHealth> all = new TreeMap<>(sources.peers.health());
         all.put(sources.peers.self().brokerId(), own);
-        all.values().removeIf(vitals -> vitals.problem().isEmpty());
+        all.values().removeIf(health -> health.problem().isEmpty());
         return all;
     }
 
@@ -127,7 +127,7 @@ public final class ProgressMonitor implements AutoCloseable {
                             healthyPeers(),
                             metadata.quorum().voters(),
                             metadata.brokers().keySet()));
-            announce(new Vitals(rules.status(), metadata.appliedIndex(), problem()));
+            announce(new PeerHealth(rules.status(), metadata.appliedIndex(), problem()));
             if (served != rules.mayServe()) {
                 onServingChanged.accept(served ? Optional.of(own.problem()) : Optional.empty());
             }
@@ -158,13 +158,13 @@ public final class ProgressMonitor implements AutoCloseable {
         return Math.max(diskMillis, dispatcherMillis);
     }
 
-    /** A broker behind a broken link reports no vitals. It has not withdrawn, or it would have no route. */
+    /** A broker behind a broken link does not report its health. It has not withdrawn, or it would have no route. */
     private Map<Integer, Long> healthyPeers() {
         Map<Integer, Long> healthy = new HashMap<>();
         sources.peers.routes().keySet().forEach(id -> healthy.put(id, 0L));
-        sources.peers.vitals().forEach((id, vitals) -> {
-            if (vitals.status() == Vitals.Status.HEALTHY) {
-                healthy.put(id, vitals.metadataIndex());
+        sources.peers.health().forEach((id, health) -> {
+            if (health.status() == PeerHealth.Status.HEALTHY) {
+                healthy.put(id, health.metadataIndex());
             } else {
                 healthy.remove(id);
             }
@@ -180,15 +180,15 @@ public final class ProgressMonitor implements AutoCloseable {
         };
     }
 
-    private void announce(Vitals next) {
-        Vitals before = own;
+    private void announce(PeerHealth next) {
+        PeerHealth before = own;
         own = next;
         sources.peers.announce(next);
         if (next.status() == before.status()) {
             return;
         } else if (next.isWithdrawn()) {
             LOG.error("This broker withdraws from the cluster, because {}. The others take over", next.problem());
-        } else if (next.status() == Vitals.Status.STALLED) {
+        } else if (next.status() == PeerHealth.Status.STALLED) {
             LOG.error("This broker has stalled, because {}. The others cannot take over yet", next.problem());
         } else if (!before.problem().isEmpty()) {
             LOG.info("This broker makes progress again");

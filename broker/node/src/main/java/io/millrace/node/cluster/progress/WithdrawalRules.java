@@ -1,6 +1,6 @@
 package io.millrace.node.cluster.progress;
 
-import io.millrace.raft.transport.Vitals.Status;
+import io.millrace.raft.transport.PeerHealth.Status;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;

@@ -2,7 +2,7 @@ package io.millrace.node.cluster.progress;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.raft.transport.Vitals.Status;
+import io.millrace.raft.transport.PeerHealth.Status;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;

@@ -9,9 +9,9 @@ import java.util.List;
  * @param metadataIndex the last entry of the metadata log that it has applied
  * @param problem why it makes no progress, for operators; empty if it is {@code HEALTHY} or {@code SLOW}
  */
-public record Vitals(Status status, long metadataIndex, String problem) {
-    /** The vitals of a broker that reports none, because it is starting or runs release 2.0.0. */
-    public static final Vitals UNKNOWN = new Vitals(Status.HEALTHY, 0, "");
+public record PeerHealth(Status status, long metadataIndex, String problem) {
+    /** The health of a broker that reports none, because it is starting or runs release 2.0.0. */
+    public static final PeerHealth UNKNOWN = new PeerHealth(Status.HEALTHY, 0, "");
 
     private static final int PROBLEM_LENGTH_MAX = 300;
 
@@ -28,7 +28,7 @@ public record Vitals(Status status, long metadataIndex, String problem) {
         WITHDRAWN
     }
 
-    public Vitals {
+    public PeerHealth {
         problem = problem.substring(0, Math.min(problem.length(), PROBLEM_LENGTH_MAX));
     }
 
@@ -47,9 +47,9 @@ public record Vitals(Status status, long metadataIndex, String problem) {
     }
 
     /** A status of a later release counts as {@code SLOW}. */
-    static Vitals read(ByteBuffer frame) {
+    static PeerHealth read(ByteBuffer frame) {
         int ordinal = Byte.toUnsignedInt(frame.get());
         Status status = ordinal < Status.values().length ? Status.values()[ordinal] : Status.SLOW;
-        return new Vitals(status, frame.getLong(), LengthPrefixed.getString(frame));
+        return new PeerHealth(status, frame.getLong(), LengthPrefixed.getString(frame));
     }
 }

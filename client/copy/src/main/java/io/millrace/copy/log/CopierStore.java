@@ -28,8 +28,8 @@ import java.util.function.Supplier;
  * A durable map in the target cluster, in the compacted topic {@value #TOPIC}. It records where copies come from, and a
  * standby's checkpoint. An absent key has the empty value. Thread-safe.
  */
-public final class Ledger {
-    public static final String TOPIC = ClusterRole.LEDGER_TOPIC;
+public final class CopierStore {
+    public static final String TOPIC = ClusterRole.COPIER_STORE_TOPIC;
 
     /** The value that marks a user, a revocation or a group as a copy, as opposed to one of the target's own. */
     public static final String COPIED = "copied";
@@ -55,20 +55,20 @@ public final class Ledger {
     private final Map<String, String> entries = new ConcurrentHashMap<>();
     private long endOffset;
 
-    public Ledger(MillraceClient client) {
+    public CopierStore(MillraceClient client) {
         this.client = client;
         this.reader = new LogReader(client);
     }
 
     /** Creates the topic if necessary, and reads it. */
-    public static Ledger open(MillraceClient client, int replicationFactor) {
+    public static CopierStore open(MillraceClient client, int replicationFactor) {
         var topic = client.admin().createTopicIfAbsent(new NewTopic(TOPIC, 1, replicationFactor).withConfigs(SETTINGS));
         if (!topic.configs().containsKey("min.compaction.lag.ms")) { // Release 2.1.0 has created it.
             client.admin().alterTopic(TOPIC, SETTINGS, List.of());
         }
-        Ledger ledger = new Ledger(client);
-        ledger.reload();
-        return ledger;
+        CopierStore store = new CopierStore(client);
+        store.reload();
+        return store;
     }
 
     /** Reads what was added since the last call, and returns a view of all entries. */
