@@ -781,7 +781,7 @@
               </goals>
               <configuration>
                 <target>
-                  <sync todir="${project.build.directory}/lib" granularity="0">
+                  <sync todir="${project.build.directory}/lib">
                     <mappedresources>
                       <restrict>
                         <path refid="maven.runtime.classpath"/>

@@ -13,6 +13,11 @@
   <name>Millrace common</name>
   <description>What all layers of a broker use: framing, executors, retry delays and serialization.</description>
 
+  <properties>
+    <!-- Jazzer extends the boot class path. The JVM warns about that if class data sharing is on. -->
+    <test.options>-Xshare:off</test.options>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>com.typesafe.akka</groupId>

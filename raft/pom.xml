@@ -13,6 +13,11 @@
   <name>Millrace Raft</name>
   <description>Raft for many groups: the pure core, the log, peer connections, the Raft actor and the simulator.</description>
 
+  <properties>
+    <!-- Jazzer extends the boot class path. The JVM warns about that if class data sharing is on. -->
+    <test.options>-Xshare:off</test.options>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.millrace</groupId>
@@ -83,6 +88,13 @@
             <goals>
               <goal>test-jar</goal>
             </goals>
+            <configuration>
+              <!-- Each module has its own copy. JUnit and Logback warn if they find several. -->
+              <excludes>
+                <exclude>junit-platform.properties</exclude>
+                <exclude>logback-test.xml</exclude>
+              </excludes>
+            </configuration>
           </execution>
         </executions>
       </plugin>

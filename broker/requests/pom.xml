@@ -14,6 +14,11 @@
   <name>Millrace requests</name>
   <description>The operations that all protocols share, and health, metrics and tracing.</description>
 
+  <properties>
+    <!-- Jazzer extends the boot class path. The JVM warns about that if class data sharing is on. -->
+    <test.options>-Xshare:off</test.options>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.millrace</groupId>

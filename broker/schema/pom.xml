@@ -14,6 +14,11 @@
   <name>Millrace schema</name>
   <description>Avro, Protobuf and JSON Schema: parsing, compatibility, validation and conversion.</description>
 
+  <properties>
+    <!-- Jazzer extends the boot class path. The JVM warns about that if class data sharing is on. -->
+    <test.options>-Xshare:off</test.options>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.millrace</groupId>

@@ -14,6 +14,11 @@
   <name>Millrace partition</name>
   <description>A partition replica on top of a Raft log: produce, fetch, producer state, retention and compaction.</description>
 
+  <properties>
+    <!-- Jazzer extends the boot class path. The JVM warns about that if class data sharing is on. -->
+    <test.options>-Xshare:off</test.options>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.millrace</groupId>
@@ -76,6 +81,13 @@
             <goals>
               <goal>test-jar</goal>
             </goals>
+            <configuration>
+              <!-- Each module has its own copy. JUnit and Logback warn if they find several. -->
+              <excludes>
+                <exclude>junit-platform.properties</exclude>
+                <exclude>logback-test.xml</exclude>
+              </excludes>
+            </configuration>
           </execution>
         </executions>
       </plugin>

@@ -42,7 +42,7 @@
             <configuration>
               <target>
                 <property name="lib" value="${project.build.outputDirectory}/io/millrace/embedded/lib"/>
-                <sync todir="${lib}" granularity="0">
+                <sync todir="${lib}">
                   <mappedresources>
                     <restrict>
                       <path refid="maven.runtime.classpath"/>

@@ -67,4 +67,17 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
+
+  <build>
+    <!-- This module has only tests. Without any content, Maven warns about an empty jar and missing classes. -->
+    <resources>
+      <resource>
+        <directory>../..</directory>
+        <targetPath>META-INF</targetPath>
+        <includes>
+          <include>LICENSE</include>
+        </includes>
+      </resource>
+    </resources>
+  </build>
 </project>

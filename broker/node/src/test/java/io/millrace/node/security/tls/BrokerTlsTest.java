@@ -8,7 +8,6 @@ import static io.millrace.node.security.tls.TlsFixture.broker;
 import static io.millrace.node.security.tls.TlsFixture.certificatesOf;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
@@ -289,7 +288,9 @@ class BrokerTlsTest {
 
     @Test
     void replacedContextIsFreedWithItsLastConnection() throws Exception {
-        assumeTrue(provider.equals("auto"));
+        if (provider.equals("jdk")) {
+            return; // only the native provider counts references
+        }
         SSLEngine client = engine(TlsFixture.client(Optional.empty()), "TLSv1.3");
         SSLEngine server = tls.newClientPortEngine();
         var field = ReferenceCountedOpenSslEngine.class.getDeclaredField("parentContext");

@@ -2,7 +2,6 @@ package io.millrace.client.internal.network;
 
 import static io.millrace.client.ClientFixture.failureOf;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
@@ -250,7 +249,9 @@ class RequestStreamTest {
     /** The broker can report only the size of the oversized message, not its correlation id. */
     @Test
     void oversizedMessageIsRejectedAndOtherRequestsLoseTheConnection() throws InterruptedException {
-        assumeThat(nativeProtocol).isFalse(); // the native protocol rejects only the oversized request
+        if (nativeProtocol) {
+            return; // the native protocol rejects only the oversized request
+        }
         CompletableFuture<ProduceResponse> small = send(1, LONG);
         ProduceRequest batch = ProduceRequest.newBuilder()
                 .setRecordBatches(ByteString.copyFrom(new byte[1000]))
