@@ -144,7 +144,8 @@ events() {
   mkdir -p "$out"
   # A round prints four lines. The size of the burst takes the place of the system in the samples.
   "${java[0]}" -Xmx64m -XX:+UseSerialGC -Djava.util.concurrent.ForkJoinPool.common.parallelism=2 \
-    -cp 'samples/target/millrace-samples.jar:samples/target/lib/*' io.millrace.samples.EventBusBenchmarkSample \
+    -cp 'samples/target/millrace-samples.jar:samples/target/lib/*' \
+    io.millrace.samples.messaging.EventBusBenchmarkSample \
     "$MILLRACE_BOOTSTRAP" "${paces[@]}" | awk -v rounds="$rounds" -v file="$out/samples.tsv" -v OFS='\t' '
     function sample(metric, value) { print (round ? "pace " $1 : "cold"), metric, $2 " events", round, value >file }
     $1 !~ /^[0-9]+$/ { print; next }

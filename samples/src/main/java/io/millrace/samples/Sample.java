@@ -30,7 +30,7 @@ public final class Sample {
      * Returns the bootstrap addresses: the first argument, else {@code MILLRACE_BOOTSTRAP}, else the first quickstart
      * broker.
      */
-    static String bootstrap(String[] args) {
+    public static String bootstrap(String[] args) {
         return args.length > 0 ? args[0] : System.getenv().getOrDefault("MILLRACE_BOOTSTRAP", "localhost:9092");
     }
 
@@ -54,7 +54,7 @@ public final class Sample {
         }
     }
 
-    static long endOffset(MillraceClient client, String topic, int partition) {
+    public static long endOffset(MillraceClient client, String topic, int partition) {
         return client.reader(topic, partition).offsets().join().latest();
     }
 

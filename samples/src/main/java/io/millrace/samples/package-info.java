@@ -1,4 +1,7 @@
-/** Runnable examples. Each is a main class that demonstrates one feature. */
+/**
+ * Runnable examples. Each is a main class that demonstrates one feature. Start with {@code QuickstartSample}. The
+ * subpackages group the others by subject.
+ */
 @NullMarked
 package io.millrace.samples;
 

@@ -1,5 +1,6 @@
 package io.millrace.samples;
 
+import io.millrace.samples.operations.SecuritySample;
 import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.MillraceExtension;
 import java.io.File;
@@ -33,7 +34,7 @@ class SamplesTest {
         try (Stream<Path> sources = Files.walk(root)) {
             return sources.map(source -> root.relativize(source).toString())
                     .map(file -> file.replace(".java", "").replace(File.separatorChar, '.'))
-                    .filter(name -> name.matches(".+Sample") && !name.equals("SecuritySample"))
+                    .filter(name -> name.matches(".+Sample") && !name.endsWith("SecuritySample"))
                     .sorted()
                     .toList();
         }

@@ -1,0 +1,83 @@
+package io.millrace.samples.operations;
+
+import io.millrace.client.MillraceClient;
+import io.millrace.client.common.Credentials;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.common.TlsSettings;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Resource;
+import io.millrace.samples.Sample;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.locks.LockSupport;
+
+/** A sample that connects with TLS, creates a user that may write to one topic, and shows a denial. */
+public final class SecuritySample {
+    private static final String TOPIC = "sample-security";
+    private static final String USER = "sample-writer";
+
+    private SecuritySample() {}
+
+    public static void main(String[] args) throws IOException {
+        Sample.require(args.length == 3, "the arguments are BOOTSTRAP CA_FILE ADMIN_PASSWORD_FILE");
+        MillraceClient.Builder builder =
+                MillraceClient.builder().bootstrap(args[0]).tls(TlsSettings.trusting(Path.of(args[1])));
+        String adminPassword = Files.readString(Path.of(args[2])).strip();
+        String password = UUID.randomUUID().toString();
+        List<Acl> rules = List.of(Acl.allow(Principal.user(USER), Operation.WRITE, Resource.topic(TOPIC)));
+
+        try (MillraceClient admin = builder.credentials(Credentials.password("admin", adminPassword))
+                .build()) {
+            admin.security().createUser(USER, password);
+            try (MillraceClient writer =
+                    builder.credentials(Credentials.password(USER, password)).build()) {
+                admin.security().createAcls(rules);
+                Sample.createTopic(admin, TOPIC, 1);
+                write(writer);
+                tryToDelete(writer);
+            } finally {
+                admin.security().deleteAcls(rules);
+                admin.security().deleteUser(USER);
+            }
+        }
+    }
+
+    /** Each broker applies a change a moment after it is committed, and the client does not retry a denial. */
+    private static void write(MillraceClient writer) {
+        try (Producer producer = writer.newProducer()) {
+            for (int attempt = 1; ; attempt++) {
+                try {
+                    long offset = producer.sendSync(ProducerRecord.of(TOPIC, Bytes.utf8("hello")))
+                            .offset();
+                    System.out.println(writer.security().identity().principal() + " wrote offset " + offset);
+                    return;
+                } catch (MillraceException e) {
+                    if (attempt == 10 || e.isOutcomeUnknown()) {
+                        throw e;
+                    }
+                    LockSupport.parkNanos(Duration.ofMillis(200).toNanos());
+                }
+            }
+        }
+    }
+
+    private static void tryToDelete(MillraceClient writer) {
+        try {
+            writer.admin().deleteTopic(TOPIC);
+            Sample.require(false, "the writer may not delete the topic");
+        } catch (MillraceException e) {
+            System.out.println("denied: " + e.getMessage());
+            Sample.require(e.errorCode() == ErrorCode.NOT_AUTHORIZED, "the error is NOT_AUTHORIZED");
+        }
+    }
+}
