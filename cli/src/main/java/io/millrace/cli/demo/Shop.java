@@ -5,7 +5,7 @@ import io.millrace.cli.support.Json;
 import io.millrace.cli.support.JsonObject;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
-import io.millrace.client.admin.SchemaSource;
+import io.millrace.client.admin.schema.SchemaSource;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.Consumer;

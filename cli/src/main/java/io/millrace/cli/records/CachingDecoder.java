@@ -2,7 +2,7 @@ package io.millrace.cli.records;
 
 import io.millrace.cli.schema.SchemaCodec;
 import io.millrace.cli.support.CliException;
-import io.millrace.client.admin.SchemaAdmin;
+import io.millrace.client.admin.schema.SchemaAdmin;
 import io.millrace.client.common.MillraceException;
 import io.millrace.schema.SchemaId;
 import io.millrace.schema.WireFormat;

@@ -11,7 +11,7 @@ import io.millrace.cli.support.ShutdownHooks;
 import io.millrace.cli.support.Text;
 import io.millrace.cli.support.TopicArgument;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.SchemaAdmin;
+import io.millrace.client.admin.schema.SchemaAdmin;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;

@@ -2,7 +2,7 @@ package io.millrace.cli.schema;
 
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Text;
-import io.millrace.client.admin.SchemaAdmin;
+import io.millrace.client.admin.schema.SchemaAdmin;
 import io.millrace.copy.schema.SchemaImporter;
 import io.millrace.protocol.Bytes;
 import io.millrace.schema.Schemas;

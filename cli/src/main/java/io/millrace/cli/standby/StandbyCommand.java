@@ -4,7 +4,7 @@ import io.millrace.cli.mirror.MirrorOptions;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.client.admin.recovery.StandbyAdmin.Status;
 import io.millrace.copy.mirror.SourceOptions;
 import io.millrace.copy.standby.ClusterPair;
 import java.nio.file.Path;

@@ -3,7 +3,7 @@ package io.millrace.cli.standby;
 import io.millrace.cli.mirror.MirrorOptions;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
-import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.client.admin.recovery.StandbyAdmin.Status;
 import io.millrace.copy.standby.ClusterPair;
 import io.millrace.copy.standby.Copier;
 import io.millrace.copy.standby.Failback;

@@ -6,7 +6,7 @@ import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.StandbyAdmin;
+import io.millrace.client.admin.recovery.StandbyAdmin;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.CopierReport;
 import java.util.Locale;

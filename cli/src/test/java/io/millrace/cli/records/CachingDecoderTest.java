@@ -2,8 +2,8 @@ package io.millrace.cli.records;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.client.admin.SchemaAdmin;
-import io.millrace.client.admin.SchemaSource;
+import io.millrace.client.admin.schema.SchemaAdmin;
+import io.millrace.client.admin.schema.SchemaSource;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.Bytes;

@@ -1,8 +1,8 @@
 package io.millrace.samples.serialization;
 
+import io.millrace.client.admin.schema.SchemaAdmin;
+import io.millrace.client.admin.schema.SchemaSource;
 import io.millrace.samples.Sample;
-import io.millrace.client.admin.SchemaAdmin;
-import io.millrace.client.admin.SchemaSource;
 import java.util.List;
 
 /** Registers an Avro schema, and checks two changes before it adds a version. */

@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.SchemaSource;
-import io.millrace.client.admin.SchemaVersion;
+import io.millrace.client.admin.schema.SchemaSource;
+import io.millrace.client.admin.schema.SchemaVersion;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.copy.schema.RegistrySnapshot;
 import io.millrace.copy.schema.SchemaImporter;

@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.millrace.cli.MillraceCli;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.StandbyAdmin.SealTarget;
 import io.millrace.client.admin.TransactionDescription;
+import io.millrace.client.admin.recovery.StandbyAdmin.SealTarget;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.FetchOptions;
@@ -354,8 +354,8 @@ class DataFixtureTest {
     }
 
     /**
-     * The group finishes only the first job. With a hundred quiet keys, each key may keep so few messages in memory that
-     * a lane opens early.
+     * The group finishes only the first job. With a hundred quiet keys, each key may keep so few messages in memory
+     * that a lane opens early.
      */
     private static void writeLanes(MillraceClient client) throws IOException {
         client.admin().createTopic("jobs", 1, 1, KEEP_FOREVER);

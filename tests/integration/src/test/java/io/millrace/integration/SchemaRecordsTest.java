@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.NewTopic;
-import io.millrace.client.admin.SchemaSource;
+import io.millrace.client.admin.schema.SchemaSource;
 import io.millrace.client.common.Transport;
 import io.millrace.client.consumer.FetchOptions;
 import io.millrace.client.consumer.FetchedRecords;

@@ -6,7 +6,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.BackupAdmin;
+import io.millrace.client.admin.recovery.BackupAdmin;
 import io.millrace.copy.Tasks;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicName;

@@ -4,7 +4,7 @@ import static io.millrace.copy.CopyException.refuseIf;
 
 import com.google.common.primitives.Longs;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.BackupAdmin.LogBounds;
+import io.millrace.client.admin.recovery.BackupAdmin.LogBounds;
 import io.millrace.client.producer.PartitionImporter;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.Tasks;

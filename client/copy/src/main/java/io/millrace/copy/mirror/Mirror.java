@@ -3,7 +3,7 @@ package io.millrace.copy.mirror;
 import static io.millrace.copy.CopyException.refuseIf;
 
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.BackupAdmin.LogBounds;
+import io.millrace.client.admin.recovery.BackupAdmin.LogBounds;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.copy.CopyException;

@@ -1,7 +1,7 @@
 package io.millrace.copy.mirror;
 
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.SchemaVersion;
+import io.millrace.client.admin.schema.SchemaVersion;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.schema.RegistrySnapshot;
 import io.millrace.copy.schema.SchemaImporter;

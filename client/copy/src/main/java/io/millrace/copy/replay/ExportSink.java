@@ -1,7 +1,7 @@
 package io.millrace.copy.replay;
 
-import io.millrace.client.admin.SchemaSource;
-import io.millrace.client.admin.SchemaVersion;
+import io.millrace.client.admin.schema.SchemaSource;
+import io.millrace.client.admin.schema.SchemaVersion;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.ScheduledMessage;

@@ -1,7 +1,7 @@
 package io.millrace.copy.replay;
 
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.SchemaVersion;
+import io.millrace.client.admin.schema.SchemaVersion;
 import io.millrace.client.consumer.IsolationLevel;
 import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.checkpoint.Checkpoints;

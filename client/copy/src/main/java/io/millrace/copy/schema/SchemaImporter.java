@@ -1,8 +1,8 @@
 package io.millrace.copy.schema;
 
-import io.millrace.client.admin.SchemaAdmin;
-import io.millrace.client.admin.SchemaSource;
-import io.millrace.client.admin.SchemaVersion;
+import io.millrace.client.admin.schema.SchemaAdmin;
+import io.millrace.client.admin.schema.SchemaSource;
+import io.millrace.client.admin.schema.SchemaVersion;
 import io.millrace.client.common.MillraceException;
 import io.millrace.copy.CopyException;
 import io.millrace.protocol.v1.ResolvedSchema;

@@ -3,7 +3,7 @@ package io.millrace.copy.standby;
 import static io.millrace.copy.CopyException.refuseIf;
 
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.client.admin.recovery.StandbyAdmin.Status;
 import io.millrace.client.common.MillraceException;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.CopyListener;

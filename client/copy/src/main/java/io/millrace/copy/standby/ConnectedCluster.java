@@ -2,11 +2,11 @@ package io.millrace.copy.standby;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
-import io.millrace.client.admin.BackupAdmin.LogBounds;
-import io.millrace.client.admin.StandbyAdmin.SealTarget;
-import io.millrace.client.admin.StandbyAdmin.Status;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.admin.TransactionDescription;
+import io.millrace.client.admin.recovery.BackupAdmin.LogBounds;
+import io.millrace.client.admin.recovery.StandbyAdmin.SealTarget;
+import io.millrace.client.admin.recovery.StandbyAdmin.Status;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.copy.CopyException;
@@ -182,7 +182,8 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
 
     @Override
     public void writeCopierStore(long version, Map<String, String> changes) {
-        CopierStore.open(copierClient(version), Admin.REPLICATION_FACTOR_DEFAULT).update(() -> changes);
+        CopierStore.open(copierClient(version), Admin.REPLICATION_FACTOR_DEFAULT)
+                .update(() -> changes);
     }
 
     boolean supportsCheckpoints() {

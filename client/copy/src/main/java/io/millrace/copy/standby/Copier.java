@@ -2,7 +2,7 @@ package io.millrace.copy.standby;
 
 import static io.millrace.copy.CopyException.refuseIf;
 
-import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.client.admin.recovery.StandbyAdmin.Status;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.Tasks;
 import io.millrace.protocol.standby.ClusterRole;

@@ -1,6 +1,6 @@
 package io.millrace.copy.standby;
 
-import io.millrace.client.admin.StandbyAdmin;
+import io.millrace.client.admin.recovery.StandbyAdmin;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.copy.CopyListener;
 import io.millrace.copy.Tasks;

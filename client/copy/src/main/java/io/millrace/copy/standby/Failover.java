@@ -1,6 +1,6 @@
 package io.millrace.copy.standby;
 
-import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.client.admin.recovery.StandbyAdmin.Status;
 import io.millrace.copy.CopyListener;
 import io.millrace.copy.replay.Exporter;
 import io.millrace.copy.standby.Lineage.PartitionEnd;
@@ -30,7 +30,8 @@ public record Failover(
         pair.checkPeerId(role.peer().clusterId());
         if (role.acceptsWrites() && role.epoch() > 0) {
             if (role.offsetGap() > 0) {
-                Switchover.recordedEnds(own.topics(), Lineage.divergences(role.epoch() - 1, pair.here.readCopierStore()))
+                Switchover.recordedEnds(
+                                own.topics(), Lineage.divergences(role.epoch() - 1, pair.here.readCopierStore()))
                         .forEach((partition, copy) ->
                                 listener.onResult(partition + ": the copy ends at offset " + copy.end()));
             }

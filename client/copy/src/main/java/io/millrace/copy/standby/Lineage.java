@@ -1,6 +1,6 @@
 package io.millrace.copy.standby;
 
-import io.millrace.client.admin.StandbyAdmin.TopicIdentity;
+import io.millrace.client.admin.recovery.StandbyAdmin.TopicIdentity;
 import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.Origin;
 import io.millrace.protocol.record.DiscardedRange;

@@ -3,8 +3,8 @@ package io.millrace.copy.standby;
 import com.google.common.collect.Lists;
 import com.google.common.collect.Maps;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.BackupAdmin.LogBounds;
-import io.millrace.client.admin.StandbyAdmin.SealTarget;
+import io.millrace.client.admin.recovery.BackupAdmin.LogBounds;
+import io.millrace.client.admin.recovery.StandbyAdmin.SealTarget;
 import io.millrace.copy.CopyListener;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.Checkpoints;
@@ -70,8 +70,7 @@ final class StandbyTopics implements RecordCopier.Rules {
         this.client = client;
         this.role = role;
         this.store = store;
-        this.copies =
-                new TopicCopier(client, store, Lineage.originOf(role), replicationFactor, listener.warningOnce());
+        this.copies = new TopicCopier(client, store, Lineage.originOf(role), replicationFactor, listener.warningOnce());
         this.followsCheckpoints = followsCheckpoints;
         this.listener = listener;
         copies.reload();

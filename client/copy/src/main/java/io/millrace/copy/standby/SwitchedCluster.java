@@ -1,8 +1,8 @@
 package io.millrace.copy.standby;
 
-import io.millrace.client.admin.BackupAdmin.LogBounds;
-import io.millrace.client.admin.StandbyAdmin.SealTarget;
-import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.client.admin.recovery.BackupAdmin.LogBounds;
+import io.millrace.client.admin.recovery.StandbyAdmin.SealTarget;
+import io.millrace.client.admin.recovery.StandbyAdmin.Status;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.StoredRecord;

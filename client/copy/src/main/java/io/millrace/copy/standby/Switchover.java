@@ -3,10 +3,10 @@ package io.millrace.copy.standby;
 import static io.millrace.copy.CopyException.refuseIf;
 
 import com.google.common.collect.Maps;
-import io.millrace.client.admin.BackupAdmin.LogBounds;
-import io.millrace.client.admin.StandbyAdmin.SealTarget;
-import io.millrace.client.admin.StandbyAdmin.Status;
-import io.millrace.client.admin.StandbyAdmin.TopicIdentity;
+import io.millrace.client.admin.recovery.BackupAdmin.LogBounds;
+import io.millrace.client.admin.recovery.StandbyAdmin.SealTarget;
+import io.millrace.client.admin.recovery.StandbyAdmin.Status;
+import io.millrace.client.admin.recovery.StandbyAdmin.TopicIdentity;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.Origin;
@@ -359,7 +359,8 @@ record Switchover(SwitchedCluster here, String process) {
                                             common.get(i).readableEnd(),
                                             seals.get(i).skipTo()));
                 }
-                plan.origins().put(topic.uuid().toString(), CopierStore.encode(new Origin(origin, divergence.copyId())));
+                plan.origins()
+                        .put(topic.uuid().toString(), CopierStore.encode(new Origin(origin, divergence.copyId())));
                 plan.origins().put(Lineage.DOUBT + topic.uuid(), "");
             } else {
                 plan.deleted().add(topic.name());

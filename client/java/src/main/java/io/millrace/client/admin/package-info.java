@@ -1,6 +1,9 @@
 /**
  * The API for managing topics, brokers and consumer groups. Start with {@code Admin}. The other types are its arguments
  * and results, which are records with public constructors.
+ *
+ * <p>Users, ACLs and routes are managed here too. Schemas are in the subpackage {@code schema}, and backups and standby
+ * clusters in {@code recovery}.
  */
 @NullMarked
 package io.millrace.client.admin;

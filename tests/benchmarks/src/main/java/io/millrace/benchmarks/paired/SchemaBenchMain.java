@@ -8,7 +8,7 @@ import io.millrace.benchmarks.machine.ProcessUsage;
 import io.millrace.benchmarks.servers.MillraceCluster;
 import io.millrace.benchmarks.servers.ServerCluster;
 import io.millrace.cli.load.LoadGenerator;
-import io.millrace.client.admin.SchemaSource;
+import io.millrace.client.admin.schema.SchemaSource;
 import io.millrace.client.common.Transport;
 import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.protocol.v1.SchemaDefinition;

@@ -4,7 +4,7 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.BrokerListing;
 import io.millrace.client.admin.NewTopic;
-import io.millrace.client.admin.SchemaSource;
+import io.millrace.client.admin.schema.SchemaSource;
 import io.millrace.client.consumer.OffsetRange;
 import io.millrace.cluster.combined.client.ClientThread;
 import io.millrace.cluster.combined.client.Readers;

@@ -2,10 +2,10 @@ package io.millrace.copy.standby;
 
 import static io.millrace.copy.CopyException.refuseIf;
 
-import io.millrace.client.admin.BackupAdmin.LogBounds;
-import io.millrace.client.admin.StandbyAdmin.SealTarget;
-import io.millrace.client.admin.StandbyAdmin.Status;
-import io.millrace.client.admin.StandbyAdmin.TopicIdentity;
+import io.millrace.client.admin.recovery.BackupAdmin.LogBounds;
+import io.millrace.client.admin.recovery.StandbyAdmin.SealTarget;
+import io.millrace.client.admin.recovery.StandbyAdmin.Status;
+import io.millrace.client.admin.recovery.StandbyAdmin.TopicIdentity;
 import io.millrace.copy.CopyException;
 import io.millrace.partition.producer.Seal;
 import io.millrace.protocol.OffsetGaps;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.millrace.cli.MillraceCli;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.StandbyAdmin;
+import io.millrace.client.admin.recovery.StandbyAdmin;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;

@@ -2,7 +2,7 @@ package io.millrace.copy.standby;
 
 import static io.millrace.copy.CopyException.refuseIf;
 
-import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.client.admin.recovery.StandbyAdmin.Status;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.Origin;
@@ -166,8 +166,8 @@ public final class StandbySimulation {
     private void copy(Copier copier, boolean toTheEnd) {
         ModelCluster target = copier.target;
         other(target).topics.forEach((name, source) -> {
-            String origin =
-                    CopierStore.encode(new Origin(Lineage.originOf(copier.held), "" + source.uuid.getMostSignificantBits()));
+            String origin = CopierStore.encode(
+                    new Origin(Lineage.originOf(copier.held), "" + source.uuid.getMostSignificantBits()));
             if (!target.topics.containsKey(name) && target.role().equals(copier.held)) {
                 target.store.put(target.create(name).uuid.toString(), origin);
             }

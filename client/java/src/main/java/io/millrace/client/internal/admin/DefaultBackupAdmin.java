@@ -2,8 +2,8 @@ package io.millrace.client.internal.admin;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.grpc.MethodDescriptor;
-import io.millrace.client.admin.BackupAdmin;
 import io.millrace.client.admin.SecurityAdmin;
+import io.millrace.client.admin.recovery.BackupAdmin;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.FetchOptions;

@@ -1,9 +1,9 @@
 package io.millrace.client.internal.admin;
 
 import io.grpc.MethodDescriptor;
-import io.millrace.client.admin.SchemaAdmin;
-import io.millrace.client.admin.SchemaSource;
-import io.millrace.client.admin.SchemaVersion;
+import io.millrace.client.admin.schema.SchemaAdmin;
+import io.millrace.client.admin.schema.SchemaSource;
+import io.millrace.client.admin.schema.SchemaVersion;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.protocol.v1.AlterSchemaConfigRequest;

@@ -1,8 +1,8 @@
 package io.millrace.client.internal.admin;
 
 import io.grpc.MethodDescriptor;
-import io.millrace.client.admin.BackupAdmin.LogBounds;
-import io.millrace.client.admin.StandbyAdmin;
+import io.millrace.client.admin.recovery.BackupAdmin.LogBounds;
+import io.millrace.client.admin.recovery.StandbyAdmin;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;

@@ -1,4 +1,4 @@
-package io.millrace.client.admin;
+package io.millrace.client.admin.recovery;
 
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.FetchOptions;

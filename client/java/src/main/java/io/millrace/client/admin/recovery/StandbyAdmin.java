@@ -1,4 +1,4 @@
-package io.millrace.client.admin;
+package io.millrace.client.admin.recovery;
 
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.DiscardedRange;

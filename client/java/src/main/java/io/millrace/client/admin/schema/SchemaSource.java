@@ -1,4 +1,4 @@
-package io.millrace.client.admin;
+package io.millrace.client.admin.schema;
 
 import java.util.List;
 

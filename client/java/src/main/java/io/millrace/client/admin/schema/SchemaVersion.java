@@ -1,4 +1,4 @@
-package io.millrace.client.admin;
+package io.millrace.client.admin.schema;
 
 /**
  * A version of a subject. Immutable.
