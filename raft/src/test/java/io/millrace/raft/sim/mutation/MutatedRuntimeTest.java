@@ -79,7 +79,7 @@ class MutatedRuntimeTest {
 
     private static final List<Mutant> OTHER_MUTANTS = List.of(
             Mutant.of("an append through the redo log overtakes a truncation", APPENDER, "epoch == storedEpoch && ", "")
-                    .lastFoundIn(228),
+                    .lastFoundIn(565),
             Mutant.of(
                     "an append that failed in the redo log is reported durable",
                     APPENDER,
