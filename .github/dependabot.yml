@@ -8,7 +8,7 @@ updates:
       maven:
         update-types: [minor, patch]
     ignore:
-      # Later releases of Akka are not under the Apache License (decision 004).
+      # Later releases of Akka are not under the Apache License (docs/design/codebase.md#akka-versions).
       - dependency-name: com.typesafe.akka:*
       - dependency-name: com.lightbend.akka*
       # Akka's artifacts are for Scala 2.13 and Jackson 2, and grpc-java needs protobuf 3.
@@ -30,7 +30,8 @@ updates:
       # jqwik, ArchUnit and Jazzer must share one JUnit platform.
       - dependency-name: org.junit*
         update-types: [version-update:semver-major]
-      # The broker and the mirror use Kafka's internals (decisions 046 and 058).
+      # The broker and the mirror use Kafka's internals (docs/design/requests.md#the-kafka-protocol and
+      # docs/design/recovery.md#imports-that-keep-offsets).
       - dependency-name: org.apache.kafka:*
       # CVE-2026-22028 affects these releases.
       - dependency-name: org.webjars.npm:preact

@@ -26,7 +26,8 @@ ELASTIC_HEAP_FLAGS=(
   -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0
 )
 
-# Less inlining halves the CPU time of the optimizing compiler, a new broker's largest cost (decision 059).
+# Less inlining halves the CPU time of the optimizing compiler, a new broker's largest cost
+# (docs/design/codebase.md#jit-inlining).
 COMPILER_FLAGS=(-XX:FreqInlineSize=50 -XX:InlineSmallCode=500 -XX:MaxInlineLevel=6)
 
 # Each message to an actor changes an old object. Before Java 20, G1 scans those again after almost every change, which

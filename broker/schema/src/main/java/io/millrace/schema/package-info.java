@@ -1,4 +1,7 @@
-/** Schemas and the records that use them (decision 070). Start with {@code Schemas}. Nothing here does I/O. */
+/**
+ * Schemas and the records that use them (docs/design/coordinators.md#the-schema-registry). Start with {@code Schemas}.
+ * Nothing here does I/O.
+ */
 @NullMarked
 package io.millrace.schema;
 

@@ -1,8 +1,9 @@
 /**
  * The engines that copy a cluster. They report to a {@code CopyListener}, and know no console or exit status.
  *
- * <p>A backup stores a checkpoint of a cluster, and a standby applies one (decision 081), so start with the package
- * {@code checkpoint}. A standby and a mirror copy topics and records with the package {@code log}.
+ * <p>A backup stores a checkpoint of a cluster, and a standby applies one (docs/design/recovery.md#checkpoints), so
+ * start with the package {@code checkpoint}. A standby and a mirror copy topics and records with the package
+ * {@code log}.
  */
 @NullMarked
 package io.millrace.copy;

@@ -14,7 +14,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rules that decide which large frames a {@link ReceiveMemoryPool} receives at the same time (decision 043).
+ * The rules that decide which large frames a {@link ReceiveMemoryPool} receives at the same time
+ * (docs/design/requests.md#the-network-layer).
  *
  * <p>An admitted frame has a <em>reservation</em> of its declared length. All reservations together fit into a limit,
  * so every admitted frame can finish. The other frames wait. Groups of senders are served round robin, and each group's

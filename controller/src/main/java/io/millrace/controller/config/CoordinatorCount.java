@@ -8,8 +8,9 @@ import java.util.Set;
 import java.util.stream.IntStream;
 
 /**
- * The rules for the number of coordinators of a kind (decision 047). That number is the partition count of their
- * internal topic. The setting {@code cluster.coordinators} matters only when the topic is created.
+ * The rules for the number of coordinators of a kind (docs/design/coordinators.md#the-coordinator-runtime). That number
+ * is the partition count of their internal topic. The setting {@code cluster.coordinators} matters only when the topic
+ * is created.
  */
 public final class CoordinatorCount {
     /** The only count below feature level 3. The limits of a coordinator are sized for this many on one broker. */

@@ -147,7 +147,10 @@ public record ClusterMetadata(
         return topic(topic).map(found -> found.gapsOf(partition)).orElse(OffsetGaps.NONE);
     }
 
-    /** Returns a number that starts at 0 and increases with every disaster recovery (decision 056). */
+    /**
+     * Returns a number that starts at 0 and increases with every disaster recovery
+     * (docs/design/recovery.md#disaster-recovery).
+     */
     public long recoveryCount() {
         return appliedIndex / INDEXES_PER_RECOVERY;
     }

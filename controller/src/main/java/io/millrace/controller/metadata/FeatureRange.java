@@ -4,46 +4,65 @@ import java.util.Optional;
 
 /**
  * The feature levels that a broker supports, with inclusive bounds. A level stands for a set of on-disk and
- * inter-broker formats (decision record 057; compare KIP-584).
+ * inter-broker formats (docs/design/controller.md#feature-levels; compare KIP-584).
  */
 public record FeatureRange(int min, int max) {
     /** The level before the first metadata entry. Replay depends on it, so it must never change. */
     public static final int INITIAL_LEVEL = 1;
 
-    /** The level that adds tiered storage (decision 069). */
+    /** The level that adds tiered storage (docs/design/partitions.md#tiered-storage). */
     public static final int TIERED_STORAGE = 2;
 
-    /** The level that adds the schema registry (decision 070). */
+    /** The level that adds the schema registry (docs/design/coordinators.md#the-schema-registry). */
     public static final int SCHEMAS = 2;
 
-    /** The level at which a backup can pause the commits of transactions (decision 071). */
+    /** The level at which a backup can pause the commits of transactions (docs/design/recovery.md#the-commit-pause). */
     public static final int COMMIT_PAUSE = 2;
 
-    /** The level that adds quotas by client id, and quotas of request time and of partition changes (decision 062). */
+    /**
+     * The level that adds quotas by client id, and quotas of request time and of partition changes
+     * (docs/design/requests.md#fair-scheduling).
+     */
     public static final int CLIENT_QUOTAS = 3;
 
-    /** The level at which brokers report only the changes in their load (decision 019). */
+    /**
+     * The level at which brokers report only the changes in their load (docs/design/controller.md#leader-balancing).
+     */
     public static final int LOAD_UPDATES = 3;
 
-    /** The level that adds defaults for topics, and the topic and group settings of Kafka 4.4 (decision 075). */
+    /**
+     * The level that adds defaults for topics, and the topic and group settings of Kafka 4.4
+     * (docs/design/requests.md#kafkas-defaults-and-limits).
+     */
     public static final int KAFKA_4_4_SETTINGS = 3;
 
-    /** The level at which a snapshot of the metadata may exceed 64 MiB (decision 010). */
+    /** The level at which a snapshot of the metadata may exceed 64 MiB (docs/design/raft.md#snapshots). */
     public static final int LARGE_SNAPSHOTS = 3;
 
-    /** The level at which the number of coordinators of each kind may differ from 8 (decision 047). */
+    /**
+     * The level at which the number of coordinators of each kind may differ from 8
+     * (docs/design/coordinators.md#the-coordinator-runtime).
+     */
     public static final int COORDINATOR_COUNT = 3;
 
-    /** The level that adds lanes, priorities and fairness keys to share groups (decision 077). */
+    /** The level that adds lanes, priorities and fairness keys to share groups (docs/design/queues.md#lanes). */
     public static final int LANES = 3;
 
-    /** The level that adds the roles of clusters and the seals of partitions (decision 078). */
+    /**
+     * The level that adds the roles of clusters and the seals of partitions (docs/design/recovery.md#standby-clusters).
+     */
     public static final int STANDBY = 3;
 
-    /** The level at which leaders evict producer state when a broker is short of memory (decision 009). */
+    /**
+     * The level at which leaders evict producer state when a broker is short of memory
+     * (docs/design/partitions.md#idempotent-producers).
+     */
     public static final int PRODUCER_EVICTION = 4;
 
-    /** The level that adds offset gaps to topics, and checkpoints to the seals of a standby (decision 081). */
+    /**
+     * The level that adds offset gaps to topics, and checkpoints to the seals of a standby
+     * (docs/design/recovery.md#checkpoints).
+     */
     public static final int CHECKPOINTS = 4;
 
     /** The level from which a share group keeps its retries in lanes. */

@@ -4,7 +4,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * What the metadata group has decided about the Akka cluster (decision 061). A boot id names one run of a broker.
+ * What the metadata group has decided about the Akka cluster (docs/design/membership.md#akka-membership). A boot id
+ * names one run of a broker.
  *
  * @param generation the number of times that the Akka cluster has been started; only the latest hosts the controller
  * @param seedBootId the first member of this generation

@@ -12,7 +12,8 @@ import java.util.stream.Stream;
 
 /**
  * A type whose values are plain text without units, as in Kafka. State machines parse stored values again when they
- * replay their logs, so a change to what a type accepts needs a feature level (decision 057).
+ * replay their logs, so a change to what a type accepts needs a feature level
+ * (docs/design/controller.md#feature-levels).
  *
  * @param parser returns empty for a value that is not as {@code expected}
  */

@@ -1,6 +1,6 @@
 /**
- * The typed definition of a setting, like Kafka's {@code ConfigDef} (decision 067). Brokers, topics and groups each
- * list theirs in a {@code SettingCatalog}. The package is pure. Start with {@code Setting}.
+ * The typed definition of a setting, like Kafka's {@code ConfigDef} (docs/design/codebase.md#settings). Brokers, topics
+ * and groups each list theirs in a {@code SettingCatalog}. The package is pure. Start with {@code Setting}.
  */
 @NullMarked
 package io.millrace.controller.setting;

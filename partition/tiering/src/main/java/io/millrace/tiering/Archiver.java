@@ -379,9 +379,10 @@ public final class Archiver {
     /**
      * Returns the manifest that a committed pointer refers to.
      *
-     * <p>After a disaster recovery (decision 056), the pointer can name a manifest in the old cluster's directory. The
-     * old leader may have replaced and deleted that manifest before it was lost. This method then uses the latest
-     * manifest in that directory, which describes the same records, and cuts it off at the pointer's end offset.
+     * <p>After a disaster recovery (docs/design/recovery.md#disaster-recovery), the pointer can name a manifest in the
+     * old cluster's directory. The old leader may have replaced and deleted that manifest before it was lost. This
+     * method then uses the latest manifest in that directory, which describes the same records, and cuts it off at the
+     * pointer's end offset.
      */
     public RemoteManifest committed(RemotePartition partition, ManifestPointer pointer) throws IOException {
         try {

@@ -1,6 +1,9 @@
 package io.millrace.protocol;
 
-/** Constants that brokers and idempotent producers must agree on (KIP-98, decision 009). */
+/**
+ * Constants that brokers and idempotent producers must agree on (KIP-98,
+ * docs/design/partitions.md#idempotent-producers).
+ */
 public final class Idempotence {
     /**
      * The number of most recent batches that a partition retains per producer. This is also the limit on in-flight
@@ -8,7 +11,10 @@ public final class Idempotence {
      */
     public static final int RETAINED_BATCHES = 16;
 
-    /** The lowest producer id that is reserved for the brokers' internal producer (decision 050). */
+    /**
+     * The lowest producer id that is reserved for the brokers' internal producer
+     * (docs/design/coordinators.md#the-internal-producer).
+     */
     public static final long INTERNAL_PRODUCER_ID_MIN = 1L << 62;
 
     private Idempotence() {}

@@ -14,7 +14,10 @@ public enum Contradiction {
     SECOND_LEADER("it claims to come from the leader of a term in which this replica is the leader"),
     UNKNOWN_INDEX("it acknowledges an index beyond the end of this leader's log"),
     VERIFIED_ENTRY("it conflicts with an entry that the same leader has sent before"),
-    /** The only one that correct members can cause: a majority may lose committed entries (decision 013). */
+    /**
+     * The only one that correct members can cause: a majority may lose committed entries
+     * (docs/design/storage.md#flush-policies).
+     */
     COMMITTED_ENTRY("it conflicts with a committed entry");
 
     private final String description;

@@ -191,8 +191,8 @@ final class RaftLog {
 
     /**
      * Resets the verified index when the leader changes. It does not stay at the commit index, because a majority may
-     * have lost committed entries (decision 013). This member must then not acknowledge the entries that the new leader
-     * has in their place.
+     * have lost committed entries (docs/design/storage.md#flush-policies). This member must then not acknowledge the
+     * entries that the new leader has in their place.
      */
     void resetVerified() {
         verifiedIndex = start().index();

@@ -2,8 +2,8 @@
  * The Akka Persistence journal for the hard state of every replica: term, vote, incarnation and configurations. It
  * stores nothing else.
  *
- * <p>Like Akka's own journal it uses LevelDB, but one fsync covers all pending writes (decision 003). Start reading at
- * {@code GroupCommitJournal}.
+ * <p>Like Akka's own journal it uses LevelDB, but one fsync covers all pending writes (docs/design/raft.md#hard-state).
+ * Start reading at {@code GroupCommitJournal}.
  */
 @NullMarked
 package io.millrace.raft.journal;

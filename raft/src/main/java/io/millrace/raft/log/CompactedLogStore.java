@@ -14,8 +14,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The owner of the {@link CompactedLog} in a log's directory (decision 045). Thread-safe: one lock orders
- * installations, deletions and changes to the start of the Raft log. All methods except {@link #summary()} block.
+ * The owner of the {@link CompactedLog} in a log's directory (docs/design/partitions.md#log-compaction). Thread-safe:
+ * one lock orders installations, deletions and changes to the start of the Raft log. All methods except
+ * {@link #summary()} block.
  *
  * <p><b>Invariant.</b> If there is a compacted log, it ends at or after the first offset of the Raft log. A file that
  * would violate this is not installed. Before the Raft log's start moves past the end of the file, by prefix truncation

@@ -11,8 +11,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The receiver of a leader's compacted log on a follower (decision 045). It appends chunks to a temporary file, and
- * installs that file once it is complete, verified and durable. Not thread-safe. All methods block.
+ * The receiver of a leader's compacted log on a follower (docs/design/partitions.md#log-compaction). It appends chunks
+ * to a temporary file, and installs that file once it is complete, verified and durable. Not thread-safe. All methods
+ * block.
  */
 public final class IncomingCompactedLog {
     /**

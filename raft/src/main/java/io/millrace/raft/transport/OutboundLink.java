@@ -8,7 +8,8 @@ import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The connections on which this broker sends to one other broker (decision 023). Thread-safe.
+ * The connections on which this broker sends to one other broker (docs/design/membership.md#peer-connections).
+ * Thread-safe.
  *
  * <p>The main connection carries liveness, the metadata group and actor messages. Data groups use it too, unless the
  * link has data connections. Their number is fixed before the first frame, so a group's frames stay in order.

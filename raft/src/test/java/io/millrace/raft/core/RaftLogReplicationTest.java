@@ -62,7 +62,10 @@ class RaftLogReplicationTest {
         }
     }
 
-    /** This can happen if the flush policy acknowledges entries before the fsync (decision 013). */
+    /**
+     * This can happen if the flush policy acknowledges entries before the fsync
+     * (docs/design/storage.md#flush-policies).
+     */
     @Nested
     @DisplayName("a member that has lost acknowledged entries")
     class LostEntries {

@@ -23,7 +23,10 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** Tests of how a member discards a corrupt log and is rebuilt, once its group can spare it (decision 011). */
+/**
+ * Tests of how a member discards a corrupt log and is rebuilt, once its group can spare it
+ * (docs/design/storage.md#disk-failures).
+ */
 class RaftRebuildTest {
     private static final Membership THIRD_REBUILDING = voters(1, 2, 3).with(node(3), MemberType.REJOINING, 1);
 

@@ -307,7 +307,7 @@ final class SimulatedMember {
     void crash(boolean powerLoss) {
         boolean losesRecords = world.acknowledgesUnflushed();
         if (losesRecords && !world.membershipChanges.mayLoseDataOf(this)) {
-            return; // decision 013 gives no guarantee in this case
+            return; // docs/design/storage.md#flush-policies gives no guarantee in this case
         }
         LogPosition end = endOfLog();
         if (replica != null || isPassive()) {

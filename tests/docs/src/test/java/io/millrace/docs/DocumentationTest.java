@@ -33,11 +33,11 @@ class DocumentationTest {
     /** The target of an inline link, an image or a link reference definition. */
     private static final Pattern LINK = Pattern.compile("(?m)(?:\\]\\(|^\\[[^\\]^\\n]+\\]: +)([^)\\s]+)");
 
-    private static final Pattern ABSOLUTE_URL = Pattern.compile("[a-z]+:.*");
+    private static final Pattern DESIGN_REFERENCE = Pattern.compile("docs/design/[a-z]+[.]md(#[a-z-]+)?"); private static final Pattern ABSOLUTE_URL = Pattern.compile("[a-z]+:.*");
 
     @Test
     void allRelativeLinksResolve() throws IOException {
-        List<Path> files = markdownFiles(ROOT);
+        List<Path> files = filesIn(ROOT, ".md");
         assertThat(files).contains(ROOT.resolve("README.md"), ROOT.resolve("docs/guides/install.md"));
 
         List<String> broken = new ArrayList<>();
@@ -47,7 +47,14 @@ class DocumentationTest {
         assertThat(broken).isEmpty();
     }
 
-    @Test
+    @Test void designChaptersThatCommentsNameExist() throws IOException {
+List<String> references = new ArrayList<>();
+for (Path file : filesIn(ROOT, ".java")) { DESIGN_REFERENCE.matcher(read(file)).results().forEach(match -> references.add(match.group())); }
+assertThat(references).isNotEmpty();
+for (String reference : Set.copyOf(references)) { assertThat(resolves(ROOT.resolve("README.md"), reference)).as(reference).isTrue(); }
+}
+
+@Test
     void missingFilesAndHeadingsAreReported(@TempDir Path directory) throws IOException {
         Path page = Files.writeString(
                 directory.resolve("page.md"),
@@ -73,15 +80,15 @@ class DocumentationTest {
         assertThat(between(read(ROOT.resolve("README.md")), "```java\n", "```")).isEqualTo(region.stripIndent());
     }
 
-    private static List<Path> markdownFiles(Path directory) throws IOException {
+    private static List<Path> filesIn(Path directory, String suffix) throws IOException {
         List<Path> files = new ArrayList<>();
         try (Stream<Path> entries = Files.list(directory)) {
             for (Path entry : entries.sorted().toList()) {
                 String name = directory.relativize(entry).toString();
-                if (name.endsWith(".md")) {
+                if (name.endsWith(suffix)) {
                     files.add(entry);
                 } else if (Files.isDirectory(entry) && !name.startsWith(".") && !IGNORED_DIRECTORIES.contains(name)) {
-                    files.addAll(markdownFiles(entry));
+                    files.addAll(filesIn(entry, suffix));
                 }
             }
         }

@@ -1,6 +1,7 @@
 /**
- * The route coordinator, which copies records between topics exactly once (decision 050). It is the smallest
- * coordinator, and so the model for a new one. Read its parts in this order:
+ * The route coordinator, which copies records between topics exactly once
+ * (docs/design/coordinators.md#the-internal-producer). It is the smallest coordinator, and so the model for a new one.
+ * Read its parts in this order:
  *
  * <ol>
  *   <li>{@code route_commands.proto} and {@code route_records.proto} define its commands, replies and records.

@@ -1,4 +1,4 @@
-/** The coordinator of the schema registry, and its clients (decision 070). */
+/** The coordinator of the schema registry, and its clients (docs/design/coordinators.md#the-schema-registry). */
 @NullMarked
 package io.millrace.coordinator.schema;
 

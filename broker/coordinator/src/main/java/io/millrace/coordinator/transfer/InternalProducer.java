@@ -31,7 +31,8 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * The producer with which coordinators append to other topics exactly once (decision 050). Thread-safe.
+ * The producer with which coordinators append to other topics exactly once
+ * (docs/design/coordinators.md#the-internal-producer). Thread-safe.
  *
  * <p>Each call is one attempt. After a transient problem the stage fails, and the caller repeats the call with the same
  * {@link WriteId}. A partition recognizes the repetition for {@code producer-expiry}.

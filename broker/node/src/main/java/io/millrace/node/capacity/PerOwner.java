@@ -1,6 +1,9 @@
 package io.millrace.node.capacity;
 
-/** A service that cannot be used without naming the owner whose fair share is charged (decision 062). */
+/**
+ * A service that cannot be used without naming the owner whose fair share is charged
+ * (docs/design/requests.md#fair-scheduling).
+ */
 @FunctionalInterface
 public interface PerOwner<T> {
     T as(Owner owner);

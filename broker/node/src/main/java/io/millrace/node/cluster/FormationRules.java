@@ -18,15 +18,15 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The rules that choose the next step of a broker that looks for its cluster, based on what its peers report (decision
- * 036). The class is pure.
+ * The rules that choose the next step of a broker that looks for its cluster, based on what its peers report
+ * (docs/design/membership.md#cluster-identity). The class is pure.
  *
  * <pre>
  *  data directory   peers                                     step
  *  new              one belongs to a cluster                  adopt that cluster's identity
  *  new              one has other security settings           wait, because it may belong to a cluster
  *  new              all are new, and a quorum responds        bootstrap a new cluster
- *  bound            one has replaced this cluster (056)       exit
+ *  bound            one has replaced this cluster             exit
  *  bound            one is serving with this broker's id      exit
  *  bound            otherwise                                 connect to those of the same cluster
  * </pre>

@@ -45,7 +45,8 @@ import java.util.stream.Collectors;
 /**
  * An actor that keeps the local replicas in line with the metadata, including replicas that are the target of a
  * reassignment. It sends each replica its target replica set. When a local leader completes a reassignment, this actor
- * reports it to the controller, and repeats the report until the metadata reflects it (decision 018).
+ * reports it to the controller, and repeats the report until the metadata reflects it
+ * (docs/design/controller.md#replica-reassignment).
  *
  * <p>It acts only on metadata that has caught up. Stale metadata may lack a topic whose records are stored here, or
  * still contain a deleted one.

@@ -12,8 +12,9 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 
 /**
- * The order and the pace in which a broker opens its replicas in the background (decision 076). A message from a client
- * or from another member starts a replica at once. It then competes with a few others, instead of with all of them.
+ * The order and the pace in which a broker opens its replicas in the background
+ * (docs/design/controller.md#many-topics). A message from a client or from another member starts a replica at once. It
+ * then competes with a few others, instead of with all of them.
  *
  * <p>Pure and thread-safe.
  */

@@ -20,7 +20,10 @@ import io.millrace.requests.request.RequestTimeouts;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
 
-/** The DeleteRecords operation, which asks a partition's leader to advance the log start offset (decision 014). */
+/**
+ * The DeleteRecords operation, which asks a partition's leader to advance the log start offset
+ * (docs/design/partitions.md#retention).
+ */
 public final class RecordDeletion {
     private final AccessControl access;
     private final TopicLookup topics;

@@ -1,4 +1,7 @@
-/** The operations of the schema registry (decision 070). Start with {@code SchemaApi}. */
+/**
+ * The operations of the schema registry (docs/design/coordinators.md#the-schema-registry). Start with {@code
+ * SchemaApi}.
+ */
 @NullMarked
 package io.millrace.requests.schema;
 

@@ -40,8 +40,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * One call of {@code TakeCheckpoint} (decision 081). Whatever records work as done is read before the output of that
- * work:
+ * One call of {@code TakeCheckpoint} (docs/design/recovery.md#checkpoints). Whatever records work as done is read
+ * before the output of that work:
  *
  * <pre>
  *                       ┌───────────────── commits are paused ─────────────────┐

@@ -1,4 +1,7 @@
-/** The broker's side of standby clusters (decision 078). The copier and the switches are in the CLI. */
+/**
+ * The broker's side of standby clusters (docs/design/recovery.md#standby-clusters). The copier and the switches are in
+ * the CLI.
+ */
 @NullMarked
 package io.millrace.requests.standby;
 

@@ -25,7 +25,10 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/** The rules that derive a {@link RecoveryPlan} from the survivors' reports (decision 056). Pure. */
+/**
+ * The rules that derive a {@link RecoveryPlan} from the survivors' reports (docs/design/recovery.md#disaster-recovery).
+ * Pure.
+ */
 final class RecoveryPlanner {
     /** Exceeds the distance between a log's last term and its journal's term, which only failed elections create. */
     private static final long TERM_GAP = 1_000_000;

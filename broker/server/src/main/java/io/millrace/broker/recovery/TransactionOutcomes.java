@@ -11,8 +11,9 @@ import java.util.Objects;
 import java.util.stream.Collectors;
 
 /**
- * The outcomes of the transactions that are open in the surviving logs (decision 072). A recovered log may have lost an
- * abort marker, and the producer's next commit marker would then expose the aborted records.
+ * The outcomes of the transactions that are open in the surviving logs
+ * (docs/design/recovery.md#transactions-in-a-recovery). A recovered log may have lost an abort marker, and the
+ * producer's next commit marker would then expose the aborted records.
  */
 final class TransactionOutcomes {
     enum Outcome {

@@ -52,7 +52,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** One run of {@code backup create}. It takes a checkpoint, and stores its state and its records (decision 081). */
+/**
+ * One run of {@code backup create}. It takes a checkpoint, and stores its state and its records
+ * (docs/design/recovery.md#checkpoints).
+ */
 public final class BackupRun {
     private static final long SAVE_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(2);
     private static final int ATTEMPTS = 5;

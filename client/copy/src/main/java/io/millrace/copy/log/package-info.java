@@ -1,6 +1,6 @@
 /**
- * The continuous copy of topics and their records, which keep their offsets (decision 058). Start with
- * {@code RecordCopier}.
+ * The continuous copy of topics and their records, which keep their offsets
+ * (docs/design/recovery.md#imports-that-keep-offsets). Start with {@code RecordCopier}.
  */
 @NullMarked
 package io.millrace.copy.log;

@@ -39,7 +39,8 @@ import java.util.stream.Collectors;
 import org.apache.kafka.common.Uuid;
 
 /**
- * A migration into a cluster that also has other topics (decision 058). It can be killed at any time. Not thread-safe.
+ * A migration into a cluster that also has other topics (docs/design/recovery.md#imports-that-keep-offsets). It can be
+ * killed at any time. Not thread-safe.
  */
 public final class Mirror implements AutoCloseable {
     private static final long REFRESH_MILLIS = 1_000;

@@ -38,8 +38,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The work of one copier (decision 081). Records are copied continuously. About every second, the session takes a
- * checkpoint of the primary, which is complete once the copies have all its records:
+ * The work of one copier (docs/design/recovery.md#checkpoints). Records are copied continuously. About every second,
+ * the session takes a checkpoint of the primary, which is complete once the copies have all its records:
  *
  * <pre>
  * take ─▶ copy topics, schemas, scheduled messages ─▶ wait for the records ─▶ store ─▶ apply positions ─▶ delete

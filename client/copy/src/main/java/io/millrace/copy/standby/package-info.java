@@ -1,7 +1,8 @@
 /**
- * Standby clusters (decisions 078 and 081). {@code StandbySession} copies records and completes checkpoints.
- * {@code Switchover} changes the roles of the two clusters, and {@code Rollback} returns to a checkpoint.
- * {@code Copier}, {@code Promotion}, {@code Failover} and {@code Failback} are the commands.
+ * Standby clusters (docs/design/recovery.md#standby-clusters and docs/design/recovery.md#checkpoints).
+ * {@code StandbySession} copies records and completes checkpoints. {@code Switchover} changes the roles of the two
+ * clusters, and {@code Rollback} returns to a checkpoint. {@code Copier}, {@code Promotion}, {@code Failover} and
+ * {@code Failback} are the commands.
  */
 @NullMarked
 package io.millrace.copy.standby;

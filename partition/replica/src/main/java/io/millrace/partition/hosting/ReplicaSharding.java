@@ -25,7 +25,8 @@ import java.util.function.Function;
  * The replicas of one broker as sharded entities. Sending a message to a replica starts it. Thread-safe.
  *
  * <p>Each broker has its own entity type, restricted to its own role. Its shard therefore stays with its data, and its
- * shard coordinator is local, so no other broker takes part in starting a replica (decision 002).
+ * shard coordinator is local, so no other broker takes part in starting a replica
+ * (docs/design/membership.md#pinned-shards).
  */
 public final class ReplicaSharding {
     private static final String PROBE = "probe";

@@ -1,5 +1,5 @@
 /**
- * The limit on the producer state of all replicas of a broker (decision 009).
+ * The limit on the producer state of all replicas of a broker (docs/design/partitions.md#idempotent-producers).
  *
  * <p>Each replica reports its size to the broker's {@code ProducerMemory}, which computes a share for each partition.
  * The brokers exchange their shares. A leader above the smallest share among its replicas' brokers lets its

@@ -5,8 +5,9 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The replicated log start offset of a partition: the highest offset that a committed entry has set (decision 014).
- * It also tracks the committed {@link ManifestPointer}, which contains such an offset.
+ * The replicated log start offset of a partition: the highest offset that a committed entry has set
+ * (docs/design/partitions.md#retention). It also tracks the committed {@link ManifestPointer}, which contains such an
+ * offset.
  */
 final class LogStartOffset {
     /** The offsets of uncommitted entries, by index. */

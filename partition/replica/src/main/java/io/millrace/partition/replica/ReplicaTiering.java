@@ -36,8 +36,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /**
- * The part of a replica that maintains the remote log (decision 069). The leader runs the rounds that its
- * {@link UploadScheduler} selects. Every replica deletes the local segments that a committed manifest covers.
+ * The part of a replica that maintains the remote log (docs/design/partitions.md#tiered-storage). The leader runs the
+ * rounds that its {@link UploadScheduler} selects. Every replica deletes the local segments that a committed manifest
+ * covers.
  */
 final class ReplicaTiering {
     private static final int READ_BYTES = 1 << 20;

@@ -9,7 +9,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Tests the rules for the producer ids that are reserved for brokers (decision 050). */
+/**
+ * Tests the rules for the producer ids that are reserved for brokers
+ * (docs/design/coordinators.md#the-internal-producer).
+ */
 class InternalProducerStateTest {
     private static final long INTERNAL = Idempotence.INTERNAL_PRODUCER_ID_MIN;
 

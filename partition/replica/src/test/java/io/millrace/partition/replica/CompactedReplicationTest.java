@@ -43,7 +43,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests that a real replica can be built from its leader's compacted log (decision 045). */
+/**
+ * Tests that a real replica can be built from its leader's compacted log (docs/design/partitions.md#log-compaction).
+ */
 @Tag("slow")
 class CompactedReplicationTest {
     private static final ActorTestKit KIT = ActorTestKit.create("compacted-replication", RaftFixtures.CONFIG);

@@ -4,7 +4,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The role of a cluster in a pair of a primary and its standby, with the legal transitions (decision 078).
+ * The role of a cluster in a pair of a primary and its standby, with the legal transitions
+ * (docs/design/recovery.md#standby-clusters).
  *
  * <pre>
  *          start              promote, failover

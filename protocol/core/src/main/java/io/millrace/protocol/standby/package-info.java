@@ -1,4 +1,7 @@
-/** The types that brokers and tools share for standby clusters (decision 078). They perform no I/O. */
+/**
+ * The types that brokers and tools share for standby clusters (docs/design/recovery.md#standby-clusters). They perform
+ * no I/O.
+ */
 @NullMarked
 package io.millrace.protocol.standby;
 

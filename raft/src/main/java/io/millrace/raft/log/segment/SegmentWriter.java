@@ -189,9 +189,9 @@ public final class SegmentWriter {
 
     /**
      * Extends the file with zeros in steps, because an fsync of a file that has grown must also write metadata, which
-     * takes twice as long (measured in decision 006). The first steps are small, since most partitions of a large
-     * cluster hold little data. Skipped after a large write, because the next write is probably large too and its range
-     * would be written twice.
+     * takes twice as long (measured in docs/design/storage.md#log-format). The first steps are small, since most
+     * partitions of a large cluster hold little data. Skipped after a large write, because the next write is probably
+     * large too and its range would be written twice.
      */
     public synchronized void preallocate(long justWritten, LogSettings settings) throws IOException {
         long needed = written + EntryFrame.HEADER_BYTES; // include space for the flush marker

@@ -45,7 +45,8 @@ import java.util.function.LongPredicate;
 import java.util.stream.Stream;
 
 /**
- * The decisions of one scheduler (decision 052). All records of a decision are committed atomically.
+ * The decisions of one scheduler (docs/design/queues.md#the-scheduler). All records of a decision are committed
+ * atomically.
  *
  * <p>A message is assigned to a numbered write before the write starts. From then on it cannot be cancelled. An
  * attempt that misses a payload writes nothing, because the payload may have moved. Every coordinator, including a

@@ -39,7 +39,8 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * The schema registry (decision 070). Pass the log to {@link #replay} first. Only {@link #size} is thread-safe.
+ * The schema registry (docs/design/coordinators.md#the-schema-registry). Pass the log to {@link #replay} first. Only
+ * {@link #size} is thread-safe.
  *
  * <p>A deposed coordinator can respond until it writes. Every reply therefore follows a record, if necessary a barrier.
  * The exception is a schema that is found by its id: it never changes, and consumers need it even when a disk is full.

@@ -24,8 +24,8 @@ import org.agrona.collections.Int2ObjectHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The lanes of one group, as a part of its replicated state (decision 077). An offset is in at most one lane, is below
- * its cursor, and is not tracked. With key order, a record key is in at most one lane of each kind.
+ * The lanes of one group, as a part of its replicated state (docs/design/queues.md#lanes). An offset is in at most one
+ * lane, is below its cursor, and is not tracked. With key order, a record key is in at most one lane of each kind.
  */
 public final class LaneTable {
     // The costs in the unit of ShareLimits, which is one tracked message.

@@ -1,6 +1,6 @@
 /**
  * The pure state machine of share groups. {@code ShareStateMachine} dispatches commands to a {@code ShareGroup}, which
- * decides them. Only records change its {@code ShareGroupState}. See {@code docs/decisions/051-share-groups.md}.
+ * decides them. Only records change its {@code ShareGroupState}. See {@code docs/design/queues.md#share-groups}.
  *
  * <h2>Where a message is</h2>
  *

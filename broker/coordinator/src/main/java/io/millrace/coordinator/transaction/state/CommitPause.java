@@ -9,8 +9,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * A coordinator's pause of commit decisions for checkpoints (decision 081). It is not replicated, and it expires. The
- * caller detects an interrupted pause by a change of the version. Not thread-safe.
+ * A coordinator's pause of commit decisions for checkpoints (docs/design/recovery.md#checkpoints). It is not
+ * replicated, and it expires. The caller detects an interrupted pause by a change of the version. Not thread-safe.
  */
 final class CommitPause {
     /** The name under which paused commits wait in {@link DelayedRequests}. No transactional id is empty. */

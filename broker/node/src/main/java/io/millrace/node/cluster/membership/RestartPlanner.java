@@ -16,7 +16,7 @@ import java.util.function.IntPredicate;
 import java.util.function.ObjIntConsumer;
 import java.util.stream.Stream;
 
-/** The choice of the brokers that may stop at the same time (decision 061). Pure. */
+/** The choice of the brokers that may stop at the same time (docs/design/membership.md#akka-membership). Pure. */
 public final class RestartPlanner {
     private RestartPlanner() {}
 

@@ -6,7 +6,8 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * The rules by which a broker withdraws from the cluster and returns (decision 074). Pure, and not thread-safe.
+ * The rules by which a broker withdraws from the cluster and returns (docs/design/storage.md#hung-and-full-disks).
+ * Pure, and not thread-safe.
  *
  * <pre>
  *  observation                                                  status

@@ -7,8 +7,8 @@ import java.io.IOException;
 import java.nio.channels.WritableByteChannel;
 
 /**
- * The adapter that lets Netty send an open {@link FileSlice} with sendfile (decision 028). The slice tracks its own
- * position, and its {@link ResponseFrame} closes it.
+ * The adapter that lets Netty send an open {@link FileSlice} with sendfile (docs/design/requests.md#zero-copy-reads).
+ * The slice tracks its own position, and its {@link ResponseFrame} closes it.
  */
 final class FileSliceRegion extends AbstractReferenceCounted implements FileRegion {
     private final FileSlice slice;

@@ -1,8 +1,8 @@
 package io.millrace.partition.replica.api;
 
 /**
- * The compaction settings of a topic (decision 045). Each duration may be {@link Long#MAX_VALUE}, so adding it to a
- * timestamp can overflow.
+ * The compaction settings of a topic (docs/design/partitions.md#log-compaction). Each duration may be
+ * {@link Long#MAX_VALUE}, so adding it to a timestamp can overflow.
  *
  * @param deleteRetentionMillis how long a tombstone is kept
  * @param minLagMillis the age below which a record is not compacted

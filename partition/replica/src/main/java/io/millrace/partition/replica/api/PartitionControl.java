@@ -21,7 +21,8 @@ public sealed interface PartitionControl extends ReplicaMessage {
     record ApplyRetention(long nowMillis) implements PartitionControl {}
 
     /**
-     * Sets the brokers that must hold the partition. The leader changes the membership to match (decision 018).
+     * Sets the brokers that must hold the partition. The leader changes the membership to match
+     * (docs/design/controller.md#replica-reassignment).
      *
      * @param index identifies the reassignment; a later reassignment has a greater index
      * @param replyTo is notified when the reassignment is complete

@@ -5,7 +5,8 @@ import io.millrace.raft.model.Payload;
 import java.nio.ByteBuffer;
 
 /**
- * The payload of an {@link EntryType#TRUNCATE_PREFIX} entry, which advances the log start offset (decision 014).
+ * The payload of an {@link EntryType#TRUNCATE_PREFIX} entry, which advances the log start offset
+ * (docs/design/partitions.md#retention).
  *
  * <pre>
  * version   int8    2

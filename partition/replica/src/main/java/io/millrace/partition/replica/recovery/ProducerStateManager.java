@@ -200,8 +200,8 @@ public final class ProducerStateManager {
 
     public void onTruncated(long fromIndex) {
         if (fromIndex <= state().committedIndex()) {
-            // These entries were committed, but a majority has since lost them (decision 013). Rebuild the state
-            // without them.
+            // These entries were committed, but a majority has since lost them (docs/design/storage.md#flush-policies).
+            // Rebuild the state without them.
             reload(fromIndex - 1, log().startSnapshot());
         } else {
             state().onTruncated(fromIndex);

@@ -25,7 +25,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 
-/** Simulates a compacted partition (decision 045), and checks that the simulation detects planted bugs. */
+/**
+ * Simulates a compacted partition (docs/design/partitions.md#log-compaction), and checks that the simulation detects
+ * planted bugs.
+ */
 public class CompactionSimulationTest {
     private static final long FIRST_SEED = Long.getLong("sim.compaction.from", 1);
     private static final long SEEDS = Long.getLong("sim.compaction.seeds", 12);
