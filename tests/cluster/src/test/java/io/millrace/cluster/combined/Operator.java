@@ -112,6 +112,11 @@ final class Operator {
         if (plan.has(Feature.SCHEMA_VALIDATION)) {
             settings.put("value.schema.validation", "payload");
         }
+        if (plan.has(Feature.CODECS)) {
+            // The broker converts the larger batches. The smaller ones keep the codecs of their producers.
+            settings.put("compression.type", "zstd");
+            settings.put("compression.threshold.bytes", "256");
+        }
         if (topic.equals(compactedTopic)) {
             settings.put(
                     "cleanup.policy",
