@@ -1,6 +1,5 @@
 package io.millrace.cli.schema;
 
-import java.lang.reflect.Type;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;

@@ -33,7 +33,8 @@ class DocumentationTest {
     /** The target of an inline link, an image or a link reference definition. */
     private static final Pattern LINK = Pattern.compile("(?m)(?:\\]\\(|^\\[[^\\]^\\n]+\\]: +)([^)\\s]+)");
 
-    private static final Pattern DESIGN_REFERENCE = Pattern.compile("docs/design/[a-z]+[.]md(#[a-z-]+)?"); private static final Pattern ABSOLUTE_URL = Pattern.compile("[a-z]+:.*");
+    private static final Pattern DESIGN_REFERENCE = Pattern.compile("docs/design/[a-z]+[.]md(#[a-z-]+)?");
+    private static final Pattern ABSOLUTE_URL = Pattern.compile("[a-z]+:.*");
 
     @Test
     void allRelativeLinksResolve() throws IOException {
@@ -47,14 +48,21 @@ class DocumentationTest {
         assertThat(broken).isEmpty();
     }
 
-    @Test void designChaptersThatCommentsNameExist() throws IOException {
-List<String> references = new ArrayList<>();
-for (Path file : filesIn(ROOT, ".java")) { DESIGN_REFERENCE.matcher(read(file)).results().forEach(match -> references.add(match.group())); }
-assertThat(references).isNotEmpty();
-for (String reference : Set.copyOf(references)) { assertThat(resolves(ROOT.resolve("README.md"), reference)).as(reference).isTrue(); }
-}
+    @Test
+    void designChaptersThatCommentsNameExist() throws IOException {
+        List<String> references = new ArrayList<>();
+        for (Path file : filesIn(ROOT, ".java")) {
+            DESIGN_REFERENCE.matcher(read(file)).results().forEach(match -> references.add(match.group()));
+        }
+        assertThat(references).isNotEmpty();
+        for (String reference : Set.copyOf(references)) {
+            assertThat(resolves(ROOT.resolve("README.md"), reference))
+                    .as(reference)
+                    .isTrue();
+        }
+    }
 
-@Test
+    @Test
     void missingFilesAndHeadingsAreReported(@TempDir Path directory) throws IOException {
         Path page = Files.writeString(
                 directory.resolve("page.md"),
