@@ -83,8 +83,9 @@ public final class ReplicaOpenQueue {
         return started.remove(replica);
     }
 
+    /** Returns whether all replicas have started. */
     synchronized boolean isEmpty() {
-        return queued.isEmpty();
+        return queued.isEmpty() && started.containsAll(openingSinceMillis.keySet());
     }
 
     /** Returns whether a replica waits for its turn, and nothing else has started it. */
@@ -106,6 +107,13 @@ public final class ReplicaOpenQueue {
 
     /** @param open opens a replica without blocking, or returns false if none can be opened yet */
     synchronized void openNext(long nowMillis, Predicate<ReplicaId> open) {
+        // The shard drops a request to open, for example while a new data directory is not registered yet. A quiesced
+        // leader sends nothing that would start the replica, so the request must be repeated.
+        openingSinceMillis.forEach((replica, since) -> {
+            if (nowMillis - since >= OPENING_MILLIS_MAX && !started.contains(replica)) {
+                queued.add(replica);
+            }
+        });
         int before = openingSinceMillis.size();
         openingSinceMillis.values().removeIf(since -> nowMillis - since >= OPENING_MILLIS_MAX);
         // Replicas that only wait cost no CPU time, so the limit doubles.

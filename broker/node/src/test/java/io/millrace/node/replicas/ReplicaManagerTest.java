@@ -38,6 +38,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class ReplicaManagerTest {
+    private final ReplicaOpenQueue openQueue = new ReplicaOpenQueue();
+
     private static final ActorTestKit KIT = ActorTestKit.create(
             ManualTime.config().withFallback(ConfigFactory.parseString("akka.actor.provider = local")));
     private static final ManualTime TIME = ManualTime.get(KIT.system());
@@ -82,7 +84,11 @@ class ReplicaManagerTest {
                     @Override
                     public boolean send(ReplicaId to, ReplicaMessage message) {
                         replica.getRef().tell(message);
-                        return shardIsRunning;
+                        if (shardIsRunning) {
+                            openQueue.onStarted(to);
+                            return true;
+                        }
+                        return false;
                     }
 
                     @Override
@@ -90,7 +96,7 @@ class ReplicaManagerTest {
                         return true;
                     }
                 },
-                new ReplicaOpenQueue(),
+                openQueue,
                 KIT.<LeaderDirectory.Command>createTestProbe().getRef(),
                 KIT.<ControllerCommand>createTestProbe().getRef(),
                 new OrphanedReplicaCleaner(directory, 1, view, new OpenLogs()),

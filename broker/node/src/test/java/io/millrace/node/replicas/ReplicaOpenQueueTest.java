@@ -72,6 +72,22 @@ class ReplicaOpenQueueTest {
     }
 
     @Test
+    void replicaWhoseRequestWasDroppedIsOpenedAgain() {
+        ReplicaOpenQueue single = new ReplicaOpenQueue();
+        List<ReplicaId> requests = new ArrayList<>();
+        single.add(orders(0));
+        single.openNext(0, requests::add);
+        assertThat(single.isEmpty()).isFalse();
+
+        single.openNext(OPENING_MILLIS_MAX, requests::add);
+        single.onStarted(orders(0));
+        single.openNext(2 * OPENING_MILLIS_MAX, requests::add);
+
+        assertThat(requests).containsExactly(orders(0), orders(0));
+        assertThat(single.isEmpty()).isTrue();
+    }
+
+    @Test
     void largeRequestsPauseTheBackgroundWorkForALimitedTime() {
         queue.onTopicsChanged(ReplicaOpenQueue.BURST_TOPICS, 0);
         assertThat(queue.isPaused(0)).isFalse();
@@ -87,6 +103,7 @@ class ReplicaOpenQueueTest {
     private List<ReplicaId> opened(long nowMillis) {
         List<ReplicaId> opened = new ArrayList<>();
         queue.openNext(nowMillis, opened::add);
+        opened.forEach(queue::onStarted);
         return opened;
     }
 
