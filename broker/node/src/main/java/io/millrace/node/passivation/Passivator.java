@@ -134,11 +134,13 @@ final class Passivator extends AbstractBehavior<Passivator.Command> {
 
     private boolean admits(WakeReason reason) {
         Occupancy occupancy = proxies.occupancy();
+        int window = Occupancy.wakeUpsMax(proxies.settings().activeReplicasMax());
         return switch (reason) {
             case PEER -> occupancy.isBelow(Occupancy.OVERFULL); // The peer's broker has paced this wake-up.
-            case CLIENT -> occupancy.isBelow(Occupancy.FULL) && waking.size() < WAKING_MAX;
+            case CLIENT -> occupancy.isBelow(Occupancy.FULL) && waking.size() < Math.min(WAKING_MAX, window);
             case MAINTENANCE ->
-                occupancy.isBelow(Occupancy.FULL) && wakingForMaintenance.size() < MAINTENANCE_WAKING_MAX;
+                occupancy.isBelow(Occupancy.FULL)
+                        && wakingForMaintenance.size() < Math.min(MAINTENANCE_WAKING_MAX, window);
         };
     }
 

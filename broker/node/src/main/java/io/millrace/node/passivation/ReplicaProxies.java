@@ -313,7 +313,7 @@ public final class ReplicaProxies {
         return Math.min(settings().idleTime().toMillis(), isCrowded ? IDLE_MILLIS_WHEN_CROWDED : Long.MAX_VALUE);
     }
 
-    private PassivationSettings settings() {
+    PassivationSettings settings() {
         return services.settings().get().passivation();
     }
 
