@@ -7,6 +7,7 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
+import io.millrace.client.common.RetryPolicy;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
@@ -49,7 +50,8 @@ class TwoClustersTest {
             try (MillraceClient misdirected = MillraceClient.builder()
                     .bootstrap(other.bootstrap())
                     .clusterId(ourId)
-                    .timeout(Duration.ofSeconds(5))
+                    // There is only one attempt. A retry just before the deadline could time out instead.
+                    .retryPolicy(new RetryPolicy(Duration.ofMinutes(1), Duration.ofMinutes(1), 0))
                     .build()) {
                 assertThatThrownBy(() -> misdirected.admin().deleteTopic("orders"))
                         .isInstanceOfSatisfying(MillraceException.class, e -> {
