@@ -14,7 +14,7 @@ import java.util.TreeMap;
  * in memory would never get a leader.
  *
  * <p>They may take half of a broker's active replicas. The other half is for other topics, and for the replicas of
- * brokers that are drained or lost, whose reassignment is never refused.
+ * brokers that are drained or lost, which the controller reassigns regardless of the limit.
  */
 final class TieredReplicaLimit {
     private TieredReplicaLimit() {}
@@ -37,14 +37,18 @@ final class TieredReplicaLimit {
                 .findFirst()
                 .map(broker -> "broker " + broker.getKey() + " would have " + broker.getValue()
                         + " tiered replicas; the limit is " + limit + ", which is half of passivation.active-replicas."
-                        + " Use fewer partitions, or add heap or brokers");
+                        + " Use fewer partitions, add brokers, or raise that setting together with the heap");
     }
 
     private static boolean mayAddTieredReplicas(ControllerCommand.Request request, MetadataCommand command) {
         return (command instanceof MetadataCommand.CreateTopic create && TieringRules.enablesTiering(create.settings()))
                 || (command instanceof MetadataCommand.AlterTopic alter
                         && TieringRules.enablesTiering(alter.settings()))
-                || request instanceof ControllerCommand.SetReplicationFactor;
+                || request instanceof ControllerCommand.SetReplicationFactor
+                // A destination without brokers cancels a reassignment, which must always be possible.
+                || (request instanceof ControllerCommand.ReassignPartitions reassign
+                        && reassign.destinations().stream()
+                                .anyMatch(to -> !to.brokers().isEmpty()));
     }
 
     private static Map<Integer, Integer> countByBroker(ClusterMetadata metadata) {

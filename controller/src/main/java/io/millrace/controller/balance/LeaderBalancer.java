@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Passive partitions have no weight and are never transferred, because a transfer would wake them.
  *
- * <p>Each topic comes first: no transfer concentrates one, and those that spread one are made even if the totals are
- * even ({@link TopicSpread}).
+ * <p>The spread of each topic matters more than the totals: no transfer concentrates one, and those that spread one are
+ * made even if the totals are even ({@link TopicSpread}).
  *
  * <p>Balancing terminates for three reasons. Each transfer lowers the sum of squared loads, and must leave the target
  * below the source's previous load by a margin. Balancing starts at one threshold and stops at a lower one. A

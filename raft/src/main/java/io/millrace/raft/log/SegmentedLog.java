@@ -71,9 +71,9 @@ public final class SegmentedLog implements Closeable {
         if (redo != null) {
             redo.barrier(); // Recovery may truncate the log.
         }
-        // A new log replaces one that was deleted, quarantined or lost, which the caller has journaled. Its row in the
-        // replica table is reset after the barrier, because an append of the old log that was still in the redo log's
-        // queue would raise the row again.
+        // A new log replaces one that was deleted, quarantined or lost. The caller has recorded that in Raft's journal.
+        // The log's end in the replica table is reset only after the barrier. Otherwise an append of the old log that
+        // was still in the redo log's queue would advance it again.
         if (bound.hasEntries() && !exists(storage)) {
             bound.beforeTruncationTo(LogPosition.ZERO);
         }

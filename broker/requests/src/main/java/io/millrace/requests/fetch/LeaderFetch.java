@@ -467,6 +467,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
             int size = fetched.batches().sizeBytes();
             boolean fits = total == 0
                     || size <= Math.min(budget - total, outcome.spec().maxBytes());
+            // Earlier partitions have used so much of the budget that this one may have got less than it asked for.
             boolean lacksSpace = total > 0 && (!fits || size == 0 || budget - total < bytesMax(partition));
             if (firstCut == null && lacksSpace && (!fits || hasMore(fetched, partition.offset))) {
                 firstCut = partition.key;

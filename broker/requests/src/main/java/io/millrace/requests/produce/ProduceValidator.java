@@ -56,7 +56,7 @@ public final class ProduceValidator {
     /** The approximate heap size of one duplicate's entry in the response. */
     private static final long DUPLICATE_BYTES = 40;
 
-    /** Each one sets up a codec, also on the partition's thread if duplicates are removed. */
+    /** Each compressed batch needs a new codec instance, also on the partition's thread if duplicates are removed. */
     static final int COMPRESSED_BATCHES_MAX = 256;
 
     /** An imported record may be a nested dead letter. */
@@ -412,7 +412,7 @@ public final class ProduceValidator {
         if (settings.codec() == Compression.NONE) {
             return Optional.empty();
         }
-        // A write of this size passes all size checks, whichever protocol and number of batches it has.
+        // A weaker codec can enlarge the write. Up to this size, it still passes the size checks of every protocol.
         int bytesMax =
                 Math.min(KAFKA_SEGMENT_BYTES_MIN, settings.batchBytesMax(messageBytesMax.getAsInt(), requestBytesMax));
         return new BatchCompressor(settings, bytesMax, decompressedBytesMax, options.onCodecWork()).compress(batches);

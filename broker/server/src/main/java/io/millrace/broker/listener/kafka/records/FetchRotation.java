@@ -13,7 +13,7 @@ import java.util.function.Supplier;
 /**
  * The rotation over the partitions of a client that fetches without a session. A session has its own rotation.
  *
- * <p>Clients ask for up to 50 MiB by default, so Kafka returns 1 MiB from each of 24 partitions with a backlog. This
+ * <p>Clients ask for up to 50 MiB by default, so Kafka returns 1 MiB from up to 50 partitions with a backlog. This
  * broker caps a response at 8 MiB, or less if memory is short. In request order, the later partitions would have to
  * wait: some clients never change that order, and librdkafka moves it by only one partition for each fetch.
  *
