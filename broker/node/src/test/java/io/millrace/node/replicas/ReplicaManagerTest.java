@@ -49,6 +49,7 @@ class ReplicaManagerTest {
     private final MetadataView view = new MetadataView();
 
     private ClusterMetadata metadata = ClusterMetadata.EMPTY;
+    private volatile boolean replicasStart = true;
 
     @AfterAll
     static void stop() {
@@ -84,11 +85,10 @@ class ReplicaManagerTest {
                     @Override
                     public boolean send(ReplicaId to, ReplicaMessage message) {
                         replica.getRef().tell(message);
-                        if (shardIsRunning) {
+                        if (shardIsRunning && replicasStart) {
                             openQueue.onStarted(to);
-                            return true;
                         }
-                        return false;
+                        return shardIsRunning;
                     }
 
                     @Override
@@ -107,6 +107,7 @@ class ReplicaManagerTest {
     @ValueSource(booleans = {false, true})
     void topicThatIsDeletedBeforeItsReplicaStartsLosesItsFiles(boolean shardIsRunning, @TempDir Path directory)
             throws IOException {
+        replicasStart = false;
         Path files = createFiles(directory);
         startWithReassignment(directory, shardIsRunning);
         replica.expectMessage(ReplicaMessage.Open.INSTANCE);
