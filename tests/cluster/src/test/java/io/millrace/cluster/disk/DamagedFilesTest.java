@@ -231,7 +231,8 @@ class DamagedFilesTest {
             for (TopicPartition partition : PASSIVE ? partitionCases.keySet() : Set.<TopicPartition>of()) {
                 Await.until(
                         partition + " is passive", () -> cluster.partition(2, partition.topic(), partition.partition())
-                                .filter(status -> status.path("state").asText().equals("PASSIVE"))
+                                .filter(status ->
+                                        status.at("/replicas/2/state").asText().equals("PASSIVE"))
                                 .isPresent());
             }
             client.admin().createTopic(new NewTopic("new", List.of(List.of(1))));
