@@ -139,12 +139,16 @@ class CliWithBrokersTest {
         Console terminal = new Console(
                 InputStream.nullInputStream(), out, System.err, Map.of(), true, true, prompt -> Optional.empty());
 
-        assertThat(MillraceCli.run(terminal, "-b", cluster.bootstrap(), "topic", "list"))
-                .isZero();
-
-        assertThat(out.toString(UTF_8))
-                .containsPattern("^TOPIC +PARTITIONS +REPLICAS +SIZE\n")
-                .containsPattern("\nSized +2 +3 +30\\.\\d KiB\n");
+        awaitTopic("Sized", "/partitions", 2);
+        // The size is unknown until the responding broker knows both leaders, and also if a leader responds late.
+        Await.untilAsserted(() -> {
+            out.reset();
+            assertThat(MillraceCli.run(terminal, "-b", cluster.bootstrap(), "topic", "list"))
+                    .isZero();
+            assertThat(out.toString(UTF_8))
+                    .containsPattern("^TOPIC +PARTITIONS +REPLICAS +SIZE\n")
+                    .containsPattern("\nSized +2 +3 +30\\.\\d KiB\n");
+        });
         assertThat(cli("topic list").out().lines()).contains("Sized");
     }
 

@@ -356,16 +356,11 @@ class StandbyCheckpointTest {
     }
 
     private static void awaitOnlyRemote(MillraceClient client, String topic, long offset) {
+        // A partition has no remote state in the description if its leader does not respond in time.
         Await.until(
                 topic + " is uploaded",
-                () -> client.admin()
-                                .describeTopic(topic)
-                                .partitions()
-                                .get(0)
-                                .remote()
-                                .orElseThrow()
-                                .localStartOffset()
-                        >= offset);
+                () -> client.admin().describeTopic(topic).partitions().get(0).remote(),
+                remote -> remote.filter(it -> it.localStartOffset() >= offset).isPresent());
     }
 
     private static ProducerRecord record(String topic, String value) {
