@@ -535,10 +535,10 @@ class AuthorizationTest {
         bob.send("ListTopics", "{}");
 
         assertThat(missing.replace("secret2", "secret")).isEqualTo(existing).contains(DENIED);
-        assertThat(audit("authorization", Principal.user("bob")))
+        Await.untilAsserted(() -> assertThat(audit("authorization", Principal.user("bob")))
                 .map(line -> line.path("operation").asText() + " "
                         + line.path("resource").asText())
-                .containsExactly("READ secret", "READ secret2");
+                .containsExactly("READ secret", "READ secret2"));
         assertThat(admin.send("GET /metrics", "")).containsPattern("millrace_authorization_denials_total [1-9]");
     }
 

@@ -19,6 +19,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -178,7 +179,7 @@ public final class AccessControl {
      *
      * @param action the name in the audit log, such as {@code create-topic}
      * @param details the arguments for the audit log, which must not contain secrets; see {@link AuditLog#change}
-     * @param change validates and performs the change; it may throw
+     * @param change validates and performs the change; if it throws, the returned stage fails
      * @throws ApiException NOT_AUTHORIZED if the caller may not perform the operation
      */
     public <T> CompletionStage<T> change(
@@ -202,13 +203,8 @@ public final class AccessControl {
         if (audit.isFull()) {
             throw new ClusterError.BrokerNotReady(List.of("its audit log cannot be written")).asException();
         }
-        CompletionStage<T> started;
-        try {
-            started = change.get();
-        } catch (RuntimeException e) {
-            var unused = record(caller, resource, action, details, e);
-            throw e;
-        }
+        // An exception from the change becomes a failed stage, so that a rejection also waits for its audit line.
+        CompletionStage<T> started = CompletableFuture.completedFuture(change).thenCompose(Supplier::get);
         // A listener may cancel the returned stage. That must not cancel the stage that writes the audit line.
         return started.handle((result, thrown) -> record(caller, resource, action, details, thrown))
                 .thenCompose(written -> written.thenCompose(done -> started));

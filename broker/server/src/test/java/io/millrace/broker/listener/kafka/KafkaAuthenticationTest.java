@@ -28,6 +28,7 @@ import io.millrace.shaded.kafka.common.message.SaslAuthenticateResponseData;
 import io.millrace.shaded.kafka.common.message.SaslHandshakeRequestData;
 import io.millrace.shaded.kafka.common.message.SaslHandshakeResponseData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
 import java.nio.file.Files;
@@ -279,11 +280,11 @@ class KafkaAuthenticationTest {
             denied.call(new MetadataRequestData().setTopics(List.of(topic)), 12, MetadataResponseData.class);
         }
 
-        assertThat(Files.readAllLines(directory.resolve("audit.log")))
+        Await.untilAsserted(() -> assertThat(Files.readAllLines(directory.resolve("audit.log")))
                 .anySatisfy(line -> assertThat(line)
                         .contains("authentication", "intruder", "127.0.0.1")
                         .doesNotContain("guess"))
-                .anySatisfy(line -> assertThat(line).contains("denied", "User:frank", "payroll", "127.0.0.1"));
+                .anySatisfy(line -> assertThat(line).contains("denied", "User:frank", "payroll", "127.0.0.1")));
     }
 
     private static String saltAndIterations(String user) throws IOException {

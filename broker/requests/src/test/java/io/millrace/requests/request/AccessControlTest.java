@@ -1,0 +1,52 @@
+package io.millrace.requests.request;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.node.error.TopicError;
+import io.millrace.node.security.Authorizer;
+import io.millrace.node.security.audit.AuditLog;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.standby.ClusterRole;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.junit.jupiter.api.Test;
+
+class AccessControlTest {
+    private final List<String> lines = new ArrayList<>();
+    private final CompletableFuture<Boolean> written = new CompletableFuture<>();
+
+    private final AuditLog.Output slowOutput = new AuditLog.Output() {
+        @Override
+        public void write(String line) {
+            lines.add(line);
+        }
+
+        @Override
+        public CompletionStage<?> writeChange(String line) {
+            write(line);
+            return written;
+        }
+    };
+
+    @Test
+    void changeThatThrowsIsAnsweredOnlyAfterItsAuditLineIsWritten() {
+        var access = new AccessControl(
+                Authorizer.ALLOW_ALL, new AuditLog(1, slowOutput, () -> {}), () -> ClusterRole.INITIAL);
+        var caller = RequestContext.anonymous(ConnectionId.UNKNOWN);
+        var rejection = new TopicError.UnknownTopic("orders").asException();
+
+        CompletionStage<String> response =
+                access.audited(caller, Resource.topic("orders"), "delete-topic", Map.of(), () -> {
+                    throw rejection;
+                });
+
+        assertThat(lines).singleElement().asString().contains("delete-topic", "failure", "UNKNOWN_TOPIC");
+        assertThat(response).isNotDone();
+        written.complete(true);
+        assertThatThrownBy(response.toCompletableFuture()::join).hasCause(rejection);
+    }
+}
