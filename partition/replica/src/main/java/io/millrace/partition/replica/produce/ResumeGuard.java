@@ -1,8 +1,8 @@
 package io.millrace.partition.replica.produce;
 
 import io.millrace.partition.producer.ProducerBatch;
-import java.util.HashSet;
-import java.util.Set;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -15,10 +15,18 @@ final class ResumeGuard {
     /** The default {@code delivery.timeout.ms}, after which a client has given up on the first batch. */
     static final long WINDOW_NANOS = TimeUnit.MINUTES.toNanos(2);
 
-    /** Further batches are rejected until there is room, or until the window ends. */
-    private static final int REJECTED_MAX = 100;
+    /** Further batches are rejected without being remembered, until there is room or the window ends. */
+    static final int REJECTED_MAX = 100;
 
-    private final Set<ProducerBatch> rejected = new HashSet<>();
+    /**
+     * After this time, a rejected batch gives up its place to another. Many never return here: once the first batch has
+     * arrived, the producer is known. Forgetting a batch is safe, because it is then only rejected once more.
+     */
+    static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    /** The time at which each batch was rejected. */
+    private final Map<ProducerBatch, Long> rejected = new HashMap<>();
+
     private long windowEndNanos;
 
     void onLeaderReady(long term, long nowNanos) {
@@ -28,11 +36,14 @@ final class ResumeGuard {
 
     /** Returns whether an unknown producer may continue with this batch. */
     boolean admits(ProducerBatch batch, long nowNanos) {
-        if (rejected.remove(batch) || nowNanos - windowEndNanos >= 0) {
+        if (rejected.remove(batch) != null || nowNanos - windowEndNanos >= 0) {
             return true;
         }
+        if (rejected.size() == REJECTED_MAX) {
+            rejected.values().removeIf(rejectedNanos -> nowNanos - rejectedNanos >= RETRY_NANOS);
+        }
         if (rejected.size() < REJECTED_MAX) {
-            rejected.add(batch);
+            rejected.put(batch, nowNanos);
         }
         return false;
     }

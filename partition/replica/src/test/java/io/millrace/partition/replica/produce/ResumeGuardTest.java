@@ -17,6 +17,18 @@ class ResumeGuardTest {
     }
 
     @Test
+    void batchesThatAreNeverRetriedDoNotBlockOtherProducers() {
+        guard.onLeaderReady(2, 0);
+        for (int i = 0; i < ResumeGuard.REJECTED_MAX; i++) {
+            assertThat(guard.admits(new ProducerBatch(1_000 + i, (short) 0, 1, 1), 0))
+                    .isFalse();
+        }
+
+        assertThat(guard.admits(BATCH, ResumeGuard.RETRY_NANOS)).isFalse();
+        assertThat(guard.admits(BATCH, ResumeGuard.RETRY_NANOS + 1)).isTrue();
+    }
+
+    @Test
     void laterLeaderAdmitsOnlyRetriesDuringTheWindow() {
         guard.onLeaderReady(2, 0);
         ProducerBatch next = new ProducerBatch(7, (short) 0, 6, 1);
