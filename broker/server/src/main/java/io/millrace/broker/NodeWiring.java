@@ -138,7 +138,7 @@ final class NodeWiring {
         this.orphans =
                 new OrphanedReplicaCleaner(resources.dataDirectory.path(), settings.brokerId(), metadata, openLogs);
         this.caches = new CacheBudget(settings.cache());
-        this.producerMemory = new ProducerMemory(settings.producerStateBytes());
+        this.producerMemory = new ProducerMemory(settings.producerStateBytes(), settings.producerStateAgeMillisMin());
         context.spawn(
                 ProducerMemoryMonitor.create(
                         settings.brokerId(), producerMemory, metadata, NodeWiring::monotonicMillis),

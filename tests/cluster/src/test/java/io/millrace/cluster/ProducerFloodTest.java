@@ -64,7 +64,7 @@ class ProducerFloodTest {
     void smallBrokerServesAllProducersAndRestarts(@TempDir Path directory) throws Exception {
         int producers = Integer.getInteger("millrace.flood.producers", 7_000);
         try (ProcessCluster cluster = new ProcessCluster(directory, 1, id -> "")) {
-            cluster.start(1, "-Xmx128m");
+            cluster.start(1, "-Xmx128m -Dmillrace.producer-state-min-age=20s");
             cluster.awaitReady(1);
             List<Integer> partitions = createTopic(cluster, 100, 1);
             long startNanos = System.nanoTime();
@@ -79,7 +79,7 @@ class ProducerFloodTest {
             }
 
             cluster.kill(1);
-            cluster.start(1, "-Xmx128m");
+            cluster.start(1, "-Xmx128m -Dmillrace.producer-state-min-age=20s");
             cluster.awaitReady(1);
             try (Socket leader = connect(cluster)) {
                 writeWithRetries(leader, producers, 0, partitions);

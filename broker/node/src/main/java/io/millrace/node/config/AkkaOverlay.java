@@ -61,6 +61,7 @@ final class AkkaOverlay {
                 s.log(),
                 s.cache(),
                 s.producerStateBytes(),
+                s.producerStateAgeMillisMin(),
                 s.raft(),
                 s.partition(),
                 s.retention(),

@@ -151,6 +151,7 @@ public final class BrokerCatalog {
             define("partition.cache-size", STATIC, bytes(0, 1L << 30)),
             define("cache-heap-percent", STATIC, ints(0, 90)),
             define("producer-state-heap-percent", STATIC, ints(1, 50)),
+            define("producer-state-min-age", STATIC, durations(ofSeconds(1), ofDays(1))),
             define(
                     "retention-time",
                     DYNAMIC,

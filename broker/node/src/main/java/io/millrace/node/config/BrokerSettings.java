@@ -34,6 +34,7 @@ import java.util.Set;
  * @param scrubInterval the pause before each scrub pass
  * @param cache the limits of the cache of recent log entries
  * @param producerStateBytes the budget for the producer state of all replicas
+ * @param producerStateAgeMillisMin how long producer state is kept even above that budget
  * @param retention the default for topics that set no retention
  * @param topicDefaults copied into the settings of topics that are created through this broker
  * @param groupOffsetsRetention how long groups without members are kept
@@ -71,6 +72,7 @@ public record BrokerSettings(
         LogSettings log,
         CacheBudget.Limits cache,
         long producerStateBytes,
+        long producerStateAgeMillisMin,
         RaftSettings raft,
         PartitionSettings partition,
         Retention retention,

@@ -98,6 +98,7 @@ final class SettingsReader {
                         config.bytes("partition.cache-size"),
                         Runtime.getRuntime().maxMemory() / 100 * config.integer("cache-heap-percent")),
                 Runtime.getRuntime().maxMemory() / 100 * config.integer("producer-state-heap-percent"),
+                config.millis("producer-state-min-age"),
                 raft(frameBytes),
                 partition(requestBytesMax, frameBytes),
                 new Retention(config.limit("retention-time"), config.limit("max-storage-size")),

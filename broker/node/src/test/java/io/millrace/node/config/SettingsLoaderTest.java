@@ -35,6 +35,11 @@ class SettingsLoaderTest {
     }
 
     @Test
+    void producerIsRememberedForKafkasDefaultDeliveryTimeout() {
+        assertThat(load(Map.of()).producerStateAgeMillisMin()).isGreaterThanOrEqualTo(120_000);
+    }
+
+    @Test
     void minusOneMeansUnlimitedRetention() {
         BrokerSettings settings = load(Map.of("millrace.retention-time", "-1", "millrace.max-storage-size", "-1"));
 

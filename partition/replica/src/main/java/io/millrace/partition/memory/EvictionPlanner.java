@@ -16,8 +16,6 @@ import java.util.function.LongUnaryOperator;
  * <p>Ages count from the start of the term at the earliest, because an election is when clients retry old batches.
  */
 public final class EvictionPlanner {
-    /** A Kafka client that has lost a response retries after its {@code request.timeout.ms}, 30 s by default. */
-    public static final long RETRY_AGE_MILLIS = 45_000;
 
     /** A marker fences the writes of its transaction, which a paused broker may forward much later. */
     public static final long MARKER_AGE_MILLIS = 15 * 60_000;
@@ -32,8 +30,13 @@ public final class EvictionPlanner {
      */
     public record Plan(Optional<Eviction> eviction, Set<StateGrowth> refused) {}
 
-    private final AgedOffset retries = new AgedOffset(RETRY_AGE_MILLIS);
+    private final AgedOffset retries;
     private final AgedOffset markers = new AgedOffset(MARKER_AGE_MILLIS);
+
+    /** @param retryAgeMillis see {@link ProducerMemory#retryAgeMillis} */
+    public EvictionPlanner(long retryAgeMillis) {
+        this.retries = new AgedOffset(retryAgeMillis);
+    }
 
     public void onCommitted(long highWatermark, long monotonicMillis) {
         retries.onCommitted(highWatermark, monotonicMillis);

@@ -25,13 +25,15 @@ public final class ProducerMemory {
     }
 
     private final long budgetBytes;
+    private final long retryAgeMillis;
     private final AtomicLong usedBytes = new AtomicLong();
     private final Set<Account> accounts = ConcurrentHashMap.newKeySet();
     /** The leaders that were above their share at the last call of {@link #enforce}. */
     private Set<Account> limited = Set.of();
 
-    public ProducerMemory(long budgetBytes) {
+    public ProducerMemory(long budgetBytes, long retryAgeMillis) {
         this.budgetBytes = budgetBytes;
+        this.retryAgeMillis = retryAgeMillis;
     }
 
     /** Adds a replica, which must close the account when it stops. */
@@ -43,6 +45,13 @@ public final class ProducerMemory {
 
     public long budgetBytes() {
         return budgetBytes;
+    }
+
+    /**
+     * Returns how long sequence numbers and content hashes are kept even above the budget, because clients may retry.
+     */
+    public long retryAgeMillis() {
+        return retryAgeMillis;
     }
 
     public long usedBytes() {

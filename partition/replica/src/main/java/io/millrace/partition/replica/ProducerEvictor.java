@@ -33,6 +33,7 @@ final class ProducerEvictor {
     private final WriteAdmission admission;
     private final LongSupplier monotonicMillis;
     private final ProducerMemory.Account account;
+    private final long retryAgeMillis;
 
     private List<Integer> brokers = List.of();
     /** Null unless the replica leads. */
@@ -52,6 +53,7 @@ final class ProducerEvictor {
         this.producerState = producerState;
         this.admission = admission;
         this.monotonicMillis = context.monotonicMillis();
+        this.retryAgeMillis = context.producerMemory().retryAgeMillis();
         this.account = context.producerMemory().open((bytes, millis) -> self.tell(new Share(bytes, millis)));
     }
 
@@ -69,7 +71,7 @@ final class ProducerEvictor {
     }
 
     void onRoleChanged() {
-        planner = state.isLeader() ? new EvictionPlanner() : null;
+        planner = state.isLeader() ? new EvictionPlanner(retryAgeMillis) : null;
         account.setLedBrokers(state.isLeader() ? brokers : List.of());
         admission.refuse(Set.of());
     }

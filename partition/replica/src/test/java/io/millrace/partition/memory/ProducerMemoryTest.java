@@ -28,9 +28,10 @@ import org.junit.jupiter.api.Test;
 /** Tests the budget together with the planners and the states of its partitions, in virtual time. */
 class ProducerMemoryTest {
     private static final long BUDGET_BYTES = 200_000;
+    private static final long RETRY_AGE_MILLIS = 45_000;
     private static final Optional<DedupBounds> DEDUPLICATION = Optional.of(new DedupBounds(1L << 40, 1_000_000));
 
-    private final ProducerMemory memory = new ProducerMemory(BUDGET_BYTES);
+    private final ProducerMemory memory = new ProducerMemory(BUDGET_BYTES, RETRY_AGE_MILLIS);
     private long nowMillis;
 
     @Test
@@ -51,7 +52,7 @@ class ProducerMemoryTest {
                 accepted++;
             }
             if (producer % 100 == 0) {
-                recent.removeIf(written -> nowMillis + 500 - written.millis() >= EvictionPlanner.RETRY_AGE_MILLIS);
+                recent.removeIf(written -> nowMillis + 500 - written.millis() >= RETRY_AGE_MILLIS);
                 checkAfter(500);
                 assertThat(memory.usedBytes()).isLessThan(2 * BUDGET_BYTES);
                 assertThat(recent).allMatch(written -> written.partition().knows(written.producer()));
@@ -60,7 +61,7 @@ class ProducerMemoryTest {
         assertThat(accepted).as("the budget holds under 3,000, and is reused").isGreaterThan(4 * 3_000);
         assertThat(quiet.knows(1)).isTrue();
 
-        checkAfter(2 * EvictionPlanner.RETRY_AGE_MILLIS);
+        checkAfter(2 * RETRY_AGE_MILLIS);
         assertThat(memory.usedBytes()).isLessThanOrEqualTo(BUDGET_BYTES);
         assertThat(flooded).allMatch(partition -> partition.write(100_000, 0));
     }
@@ -183,7 +184,7 @@ class ProducerMemoryTest {
     /** A leader that commits each entry at once. */
     private final class Partition {
         final List<LogUpdate> log = new ArrayList<>();
-        final EvictionPlanner planner = new EvictionPlanner();
+        final EvictionPlanner planner = new EvictionPlanner(memory.retryAgeMillis());
         final ProducerState state;
         final ProducerMemory.Account account;
         Set<StateGrowth> refused = Set.of();

@@ -236,7 +236,7 @@ public final class ReplicaGroup implements AutoCloseable {
 
     /** Returns a broker's budget, which has no effect until a test enforces a share. */
     ProducerMemory producerMemory(int broker) {
-        return producerMemories.computeIfAbsent(broker, id -> new ProducerMemory(0));
+        return producerMemories.computeIfAbsent(broker, id -> new ProducerMemory(0, 120_000));
     }
 
     public void start(int broker) {
