@@ -176,6 +176,29 @@ class MigrationTest {
         assertThat(mirror("--topics orders")).startsWith("1 ").contains("has been cut over");
     }
 
+    /** With Kafka's defaults, a group would discard its dead letters and deliver aborted records. */
+    @Test
+    void shareGroupsKeepTheirDefaultsAndTheSettingsThatKafkaLacks() {
+        source.admin().createTopic("jobs", 1, 1);
+        send(source, "jobs", "7");
+        Map<String, Map<String, String>> overrides = Map.of(
+                "jobs-plain", Map.of("lease.ms", "5000"),
+                "jobs-fair", Map.of("ordering", "key", "filter", "json > 5", "fairness.key", "key", "max.retries", "4"),
+                "jobs-kafka", Map.of("defaults", "kafka", "auto.offset.reset", "earliest", "ttl.ms", "60000"));
+        overrides.forEach(source.queueAdmin()::alterGroup);
+
+        assertThat(mirror("--topics jobs --groups jobs-.* --cutover"))
+                .startsWith("0 ")
+                .doesNotContain("of group");
+
+        for (String group : overrides.keySet()) {
+            assertThat(target.queueAdmin().describeGroup(group).settings())
+                    .as(group)
+                    .isEqualTo(source.queueAdmin().describeGroup(group).settings());
+            source.queueAdmin().deleteGroup(group);
+        }
+    }
+
     @Test
     void foreignWritesAreFoundAtTheStartOrByTheCutover() throws InterruptedException {
         startCopy("diverged");

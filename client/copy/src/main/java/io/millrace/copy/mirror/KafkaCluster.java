@@ -31,6 +31,7 @@ import java.util.function.Function;
 import java.util.function.ToLongFunction;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.ConfigEntry;
+import org.apache.kafka.clients.admin.FeatureMetadata;
 import org.apache.kafka.clients.admin.ListOffsetsOptions;
 import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.common.IsolationLevel;
@@ -99,6 +100,15 @@ public final class KafkaCluster implements AutoCloseable {
 
     public RecordSource records() {
         return reader;
+    }
+
+    /**
+     * Distinguishes Kafka from Millrace. Since 2.0, Millrace supports {@code transaction.version} only from level 2.
+     * Kafka lacks that feature, or starts at 0.
+     */
+    public static boolean isKafka(FeatureMetadata features) {
+        var levels = features.supportedFeatures().get("transaction.version");
+        return levels == null || levels.minVersion() < 2;
     }
 
     /** Reads the groups before the ends of the logs, so that the logs have the output of the groups. */

@@ -64,6 +64,17 @@ final class KafkaGroups {
             "errors.deadletterqueue.copy.record.enable",
             "dead.letter.copy");
 
+    /** Kafka's defaults for the configs that have another default in a share group of Millrace's own clients. */
+    private static final Map<String, String> KAFKA_DEFAULTS = Map.of(
+            "share.auto.offset.reset",
+            "latest",
+            "share.isolation.level",
+            "read_uncommitted",
+            "share.partition.max.record.locks",
+            "2000",
+            DELIVERY_LIMIT,
+            "5");
+
     private final Admin admin;
     private final Predicate<String> isSelected;
     private final Consumer<String> warn;
@@ -124,6 +135,8 @@ final class KafkaGroups {
      * error.
      */
     boolean readSettings() {
+        boolean isMillrace =
+                !KafkaCluster.isKafka(Tasks.await(admin.describeFeatures().featureMetadata()));
         Set<String> names = new TreeSet<>(Sets.union(consumerGroups.keySet(), shareGroups.keySet()));
         // A group can have settings before it exists. Listing those needs Kafka 4.1, and a right on the cluster.
         ifSupported(
@@ -145,7 +158,7 @@ final class KafkaGroups {
                 })
                 .ifPresent(config -> {
                     unsupported.remove(group);
-                    addSettings(group.name(), config);
+                    addSettings(group.name(), config, isMillrace);
                 }));
         return results.isEmpty() || unsupported.size() < results.size();
     }
@@ -163,7 +176,7 @@ final class KafkaGroups {
         return Optional.empty();
     }
 
-    private void addSettings(String group, Config config) {
+    private void addSettings(String group, Config config, boolean isMillrace) {
         var timeouts = GroupTimeouts.newBuilder();
         for (ConfigEntry entry : config.entries()) {
             String name = entry.name();
@@ -178,13 +191,30 @@ final class KafkaGroups {
                 shareGroup(group).putSettings("max.retries", Long.toString(Long.parseLong(entry.value()) - 1));
             } else if (SHARE_SETTINGS.containsKey(name)) {
                 shareGroup(group).putSettings(SHARE_SETTINGS.get(name), entry.value());
+            } else if (isMillrace) {
+                // Millrace shows the settings that Kafka lacks under their own names.
+                shareGroup(group).putSettings(name, entry.value());
             } else {
                 warn.accept("setting " + name + " of group '" + group + "' is not copied");
             }
         }
+        if (isMillrace && shareGroups.containsKey(group) && !hasKafkaDefaults(config)) {
+            shareGroup(group).putSettings("defaults", "millrace");
+        }
         if (timeouts.build().getSerializedSize() > 0) {
             consumerGroup(group).addEntriesBuilder().setGroupTimeouts(timeouts.setGroup(group));
         }
+    }
+
+    /**
+     * Infers a Millrace group's setting {@code defaults}, which Kafka's protocol does not show. If the group overrides
+     * all configs that could tell, the result is false, because Millrace's defaults discard no dead letters.
+     */
+    private static boolean hasKafkaDefaults(Config config) {
+        return config.entries().stream()
+                .anyMatch(entry -> entry.isDefault()
+                        && KAFKA_DEFAULTS.containsKey(entry.name())
+                        && KAFKA_DEFAULTS.get(entry.name()).equals(entry.value()));
     }
 
     private StateItem.Builder consumerGroup(String name) {

@@ -6,6 +6,7 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.TlsSettings;
 import io.millrace.copy.CopyException;
+import io.millrace.copy.mirror.KafkaCluster;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Map;
@@ -124,10 +125,7 @@ public final class PeerClients {
         builder.credentials(Credentials.password(user, password)).allowPlaintextCredentials();
     }
 
-    /**
-     * Since 2.0, Millrace supports {@code transaction.version} only from level 2. Kafka lacks it, or starts at 0.
-     * The request needs no permission.
-     */
+    /** Asks the cluster whether it is a Kafka. The request needs no permission. */
     public static boolean isKafka(Properties properties, Duration timeout) {
         if (timeout.toMillis() <= 0) {
             throw new TimeoutException();
@@ -135,14 +133,11 @@ public final class PeerClients {
         var options = new DescribeFeaturesOptions().timeoutMs((int) Math.min(timeout.toMillis(), Integer.MAX_VALUE));
         Admin admin = Admin.create(properties);
         try {
-            var levels = admin.describeFeatures(options)
+            return KafkaCluster.isKafka(admin.describeFeatures(options)
                     .featureMetadata()
                     .toCompletionStage()
                     .toCompletableFuture()
-                    .join()
-                    .supportedFeatures()
-                    .get("transaction.version");
-            return levels == null || levels.minVersion() < 2;
+                    .join());
         } finally {
             admin.close(Duration.ZERO);
         }
