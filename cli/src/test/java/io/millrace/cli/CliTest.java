@@ -577,6 +577,17 @@ class CliTest {
     }
 
     @Test
+    void failedCreationNamesTheTopicsThatItSkips() {
+        run("topic", "create", "a");
+
+        Result result = run("topic", "create", "c", "a", "d", "e");
+
+        assertThat(result.status()).isEqualTo(1);
+        assertThat(result.err()).contains("stopped at 'a', and skipped d, e");
+        assertThat(run("topic", "list").out()).isEqualTo("a\nc\n");
+    }
+
+    @Test
     void produceToAMissingTopicFailsEvenWithEmptyInput() {
         Result result = run("produce", "nowhere", "--file", "/dev/null");
         assertThat(result.status()).isEqualTo(1);

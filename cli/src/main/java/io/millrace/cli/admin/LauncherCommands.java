@@ -29,7 +29,8 @@ public final class LauncherCommands {
         public void run() {
             throw new ParameterException(
                     spec.commandLine(),
-                    "'" + spec.name() + "' must be run by the launcher: bin/" + spec.qualifiedName());
+                    "'" + spec.name() + "' must be run by the launcher, without options before it: bin/"
+                            + spec.qualifiedName());
         }
     }
 

@@ -76,7 +76,7 @@ public final class TopicCommands implements Runnable {
             message.timestamp.difference.max.ms        Default of the two limits above
             compression.types                all       Allowed codecs, comma-separated:
                                                        none, gzip, snappy, lz4, zstd
-            compression.type                 none*     Codec that the broker applies
+            compression.type                 producer* Codec that the broker applies
             compression.threshold.bytes      1024*     Minimum batch size for that codec
             deduplication.window.ms          off*      Skip a record whose key and value
                                                        were written within this time
@@ -182,7 +182,19 @@ public final class TopicCommands implements Runnable {
 
         @Override
         protected void run(MillraceClient client) {
-            topics.forEach(topic -> create(client, topic));
+            for (int i = 0; i < topics.size(); i++) {
+                try {
+                    create(client, topics.get(i));
+                } catch (MillraceException e) {
+                    if (topics.size() > 1) {
+                        List<String> skipped = topics.subList(i + 1, topics.size());
+                        console.err()
+                                .println("millrace: stopped at '" + topics.get(i) + "'"
+                                        + (skipped.isEmpty() ? "" : ", and skipped " + String.join(", ", skipped)));
+                    }
+                    throw e;
+                }
+            }
         }
 
         private void create(MillraceClient client, String topic) {
@@ -274,14 +286,21 @@ public final class TopicCommands implements Runnable {
         /** Adds up the sizes that the leaders report. A passive partition reports its size without waking. */
         private static String size(Admin admin, String topic) {
             try {
-                List<OptionalLong> sizes = admin.describeTopic(topic).partitions().stream()
-                        .map(PartitionDescription::sizeBytes)
-                        .toList();
-                return sizes.stream().allMatch(OptionalLong::isPresent)
-                        ? ByteSize.format(sizes.stream()
-                                .mapToLong(OptionalLong::getAsLong)
-                                .sum())
-                        : UNKNOWN;
+                List<PartitionDescription> partitions =
+                        admin.describeTopic(topic).partitions();
+                if (partitions.stream()
+                        .anyMatch(partition -> partition.sizeBytes().isEmpty())) {
+                    return UNKNOWN;
+                }
+                long localBytes = partitions.stream()
+                        .mapToLong(partition -> partition.sizeBytes().orElseThrow())
+                        .sum();
+                long remoteBytes = partitions.stream()
+                        .flatMap(partition -> partition.remote().stream())
+                        .mapToLong(TopicDescription.RemoteLogDescription::sizeBytes)
+                        .sum();
+                return ByteSize.format(localBytes)
+                        + (remoteBytes > 0 ? " (" + ByteSize.format(remoteBytes) + " tiered)" : "");
             } catch (MillraceException e) {
                 return UNKNOWN; // For example, the topic was deleted after it was listed.
             }

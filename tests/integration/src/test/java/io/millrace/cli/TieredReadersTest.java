@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.grpc.ManagedChannelBuilder;
+import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.common.ErrorCode;
@@ -19,12 +20,15 @@ import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.SubscribeRequest;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.RandomAccessFile;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -36,6 +40,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
@@ -132,6 +137,22 @@ class TieredReadersTest {
                     .map(record -> Objects.requireNonNull(record.value()).toUtf8())
                     .isEqualTo(expected);
         }
+    }
+
+    @Test
+    void topicListAlsoShowsTheSizeInTheStore() {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        Console terminal = new Console(
+                InputStream.nullInputStream(), out, System.err, Map.of(), true, true, prompt -> Optional.empty());
+
+        Await.untilAsserted(() -> {
+            out.reset();
+            assertThat(MillraceCli.run(terminal, "-b", cluster.bootstrap(), "topic", "list"))
+                    .isZero();
+            assertThat(out.toString(StandardCharsets.UTF_8))
+                    .containsPattern("intact .* tiered")
+                    .doesNotContainPattern("local .* tiered");
+        });
     }
 
     @Test

@@ -85,10 +85,7 @@ public final class SchemaArchive implements RecordSchemas {
     }
 
     private static IOException unavailable(CompletionException e) {
-        return new IOException(
-                "cannot archive the schemas of its records: "
-                        + ApiException.unwrap(e).getMessage(),
-                e);
+        return new IOException("cannot archive the schemas of its records: " + ApiException.describe(e), e);
     }
 
     @Override

@@ -27,6 +27,14 @@ public final class ApiException extends RuntimeException {
         return error;
     }
 
+    /** Returns the text of a failure for users. For an API error, {@link #getMessage} has only the record's fields. */
+    public static String describe(Throwable thrown) {
+        Throwable cause = unwrap(thrown);
+        return cause instanceof ApiException expected
+                ? expected.error.describe().message()
+                : String.valueOf(cause.getMessage());
+    }
+
     /** Returns the cause inside any {@code CompletionException} wrappers. */
     public static Throwable unwrap(Throwable thrown) {
         Throwable cause = thrown;

@@ -317,7 +317,7 @@ final class CheckpointTaker {
             if (!(ApiException.unwrap(thrown) instanceof ApiException expected)) {
                 throw new CompletionException(thrown);
             }
-            addUnavailable("cannot read " + subject + ": " + expected.getMessage());
+            addUnavailable("cannot read " + subject + ": " + ApiException.describe(expected));
             return null;
         });
     }

@@ -38,9 +38,7 @@ interface ItemTransfer {
     static StateItem refused(EncodedError rejection) {
         ApiError error = CommonMessages.decode(rejection);
         if (error instanceof RequestError.CoordinatorUnavailable) {
-            return StateItem.newBuilder()
-                    .setDamage(String.valueOf(error.asException().getMessage()))
-                    .build();
+            return StateItem.newBuilder().setDamage(error.describe().message()).build();
         } else if (error instanceof GroupError.UnknownGroup) {
             return StateItem.getDefaultInstance();
         }
