@@ -214,6 +214,11 @@ final class FakeGroupCoordinator {
         return LeaveGroupResponse.getDefaultInstance();
     }
 
+    /** Returns whether a heartbeat has asked for a delayed response, as a member does once it has joined. */
+    synchronized boolean hasReceivedLongPoll() {
+        return waitsMillis.stream().anyMatch(millis -> millis > 0);
+    }
+
     /** Expires the sessions of all members. */
     synchronized void expireAll() {
         members.clear();

@@ -19,6 +19,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.FetchOffsetsRequest;
 import io.millrace.protocol.v1.TopicPartitions;
+import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -773,9 +774,11 @@ class GroupConsumerTest {
         Consumer consumer = consumer(MANUAL);
         consumer.subscribe(List.of("orders", "returns"), listener("one"));
         pollUntil(() -> consumer.assignment().size() == 2, new ArrayList<>(), consumer);
+        // If a heartbeat of the join were sent after the clock has advanced, it would renew the session.
+        Await.until("the member waits for a heartbeat response", cluster.groups()::hasReceivedLongPoll);
         synchronized (cluster.groups()) {
-            fixture.timers.advance(Duration.ofSeconds(31));
             consumer.subscribe(List.of("orders"), listener("one"));
+            fixture.timers.advance(Duration.ofSeconds(31));
         }
         pollUntil(() -> consumer.assignment().equals(partitions("orders", 0)), new ArrayList<>(), consumer);
         assertThat(events).last().isEqualTo("one lost [0]");
