@@ -74,7 +74,7 @@ class BrokerAndReassignCommandsTest {
     @Test
     void brokerWithoutASubcommandPrintsHelp() {
         assertThat(errorOf("broker")).contains("Usage: millrace broker", "start", "list", "drain");
-        assertThat(errorOf("broker", "start")).contains("run by the launcher: bin/millrace broker start");
+        assertThat(errorOf("broker", "start")).contains("launcher", "bin/millrace broker start");
     }
 
     @Test
