@@ -2,6 +2,7 @@ package io.millrace.cluster.combined.client;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.cluster.ProcessCluster;
+import io.millrace.cluster.combined.model.Event.Note;
 import io.millrace.cluster.combined.model.Event.QueueScanned;
 import io.millrace.cluster.combined.plan.Feature;
 import java.util.ArrayList;
@@ -62,8 +63,14 @@ public final class Clients implements AutoCloseable {
         }
         Workload.QUEUES.forEach(group -> startIf(group, thread -> {
             long since = workload.history.now();
-            if (workload.isCalm()
-                    && client.queueAdmin().describeGroup(group.name()).unscanned() == 0) {
+            if (!workload.isCalm()) {
+                return;
+            }
+            var description = client.queueAdmin().describeGroup(group.name());
+            if (description.memoryFull()) {
+                workload.history.add(new Note("the memory of " + group + " is full"));
+            }
+            if (description.unscanned() == 0) {
                 workload.history.add(new QueueScanned(group.name(), since));
             }
         }));
