@@ -103,6 +103,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private BrokerGuardian(ActorContext<Command> context, TimerScheduler<Command> timers, ProcessResources resources) {
         super(context);
         ActorSystem<Void> system = context.getSystem();
+        SystemTerminator.start(system);
 
         this.resources = resources;
         this.settings = resources.settings;
