@@ -1,5 +1,7 @@
 package io.millrace.samples;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.millrace.samples.operations.SecuritySample;
 import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.MillraceExtension;
@@ -8,8 +10,11 @@ import java.io.IOException;
 import java.lang.reflect.Method;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -49,6 +54,19 @@ class SamplesTest {
                 : new String[] {cluster.bootstrap()};
         main.invoke(null, arguments);
         main.invoke(null, arguments); // the second run finds the data of the first
+    }
+
+    /** A sample that found the topic or group of another one would depend on which of them ran first. */
+    @Test
+    void samplesShareNoTopicOrGroup() throws IOException {
+        Pattern name = Pattern.compile("\"sample-[a-z-]+\"");
+        List<String> names = new ArrayList<>();
+        for (String sample : samples()) {
+            String source =
+                    Files.readString(Path.of("src/main/java/io/millrace/samples", sample.replace('.', '/') + ".java"));
+            name.matcher(source).results().map(MatchResult::group).distinct().forEach(names::add);
+        }
+        assertThat(names).isNotEmpty().doesNotHaveDuplicates();
     }
 
     @Test

@@ -31,14 +31,14 @@ public final class EventBusSample {
 
     private static void run(MillraceClient client) {
         Sample.createTopic(client, TOPIC, 1);
-        client.queueAdmin().alterGroup("sample-shipping", Map.of("retry.backoff.ms", "100"));
+        client.queueAdmin().alterGroup("sample-packing", Map.of("retry.backoff.ms", "100"));
         Map<UUID, List<String>> parcels = new ConcurrentHashMap<>();
         CompletableFuture<List<String>> shipped = new CompletableFuture<>();
 
         try (EventBus shop = EventBus.builder(client, "sample-shop")
                         .route(OrderEvent.class, TOPIC, OrderEvent::orderId)
                         .build();
-                EventBus shipping = EventBus.builder(client, "sample-shipping").build()) {
+                EventBus shipping = EventBus.builder(client, "sample-packing").build()) {
             shipping.subscribeEnvelopes(TOPIC, OrderPlaced.class, envelope -> {
                         System.out.println(envelope);
                         if (envelope.deliveryCount() == 1) {

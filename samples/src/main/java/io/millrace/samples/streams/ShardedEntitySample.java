@@ -31,7 +31,7 @@ import java.util.concurrent.ConcurrentHashMap;
  * after its entity has replied. A real entity would first persist its state, and its messages would be serializable.
  */
 public final class ShardedEntitySample {
-    private static final String TOPIC = "sample-deposits";
+    private static final String TOPIC = "sample-entities";
     private static final EntityTypeKey<Deposit> ACCOUNT = EntityTypeKey.create(Deposit.class, "account");
     private static final String CONFIG =
             """
