@@ -208,7 +208,7 @@ final class KafkaGroups {
 
     /**
      * Infers a Millrace group's setting {@code defaults}, which Kafka's protocol does not show. If the group overrides
-     * all configs that could tell, the result is false, because Millrace's defaults discard no dead letters.
+     * all of {@link #KAFKA_DEFAULTS}, the result is false, because Millrace's defaults discard no dead letters.
      */
     private static boolean hasKafkaDefaults(Config config) {
         return config.entries().stream()
