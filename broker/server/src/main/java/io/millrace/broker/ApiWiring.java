@@ -192,7 +192,7 @@ final class ApiWiring {
                 node.leaders::leaderOf,
                 node.inspection,
                 replica -> resources.metrics.replicas().isQuiesced(replica)
-                        || node.replicas.proxies().isPassive(replica),
+                        || node.replicas.registry().isPassive(replica),
                 settings.diskReserve(),
                 node.diskReport,
                 FileDescriptors::ofProcess,
@@ -234,7 +234,7 @@ final class ApiWiring {
                 apis.consume()::streamCount,
                 node.caches::sizeBytes,
                 node.openLogs,
-                node.replicas.proxies(),
+                node.replicas.registry(),
                 node.ledPartitions,
                 settings.diskReserve(),
                 node.diskReport,

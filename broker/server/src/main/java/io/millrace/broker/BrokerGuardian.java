@@ -125,9 +125,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         timers.startTimerWithFixedDelay(Tick.APPLY_RETENTION, settings.cleanupInterval());
         timers.startTimerWithFixedDelay(Tick.FREQUENT_CHECK, FrequentCheck.INTERVAL);
         timers.startTimerWithFixedDelay(Tick.TIERING_CHECK, TieringCheck.INTERVAL);
-        if (resources.dataDirectory.isRegistered()) {
-            node.startReplicaManager();
-        }
+
         subscribeToEvents();
         var unused = readiness.whenReady().thenRun(() -> resources.progress.onReady(system.executionContext()));
         ApiWiring api = new ApiWiring(context, resources, node, coordinators);
@@ -202,7 +200,10 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         CoordinatedShutdown.get(system).addTask(phase, "transfer-leadership", () -> {
             // Runs outside the actor.
             readiness.stopServing();
-            return evacuator.evacuateForShutdown().whenComplete((done, failure) -> node.replicas.saveState());
+            node.replicas.registry().refresh(); // Other brokers stand in for the passive partitions.
+            return evacuator
+                    .evacuateForShutdown()
+                    .whenComplete((done, failure) -> node.replicas.registry().saveState());
         });
         return this;
     }
@@ -321,7 +322,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
             }
             readiness.markMet(Readiness.Condition.REGISTERED);
             initialUsers.create();
-            node.startReplicaManager();
+            node.replicas.registry().refresh();
             // A setting may have changed during the registration. If the local metadata is still behind, its next
             // change triggers the same check.
             if (node.metadata.current().appliedIndex() >= registered.index()) {

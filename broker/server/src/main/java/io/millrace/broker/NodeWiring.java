@@ -7,7 +7,6 @@ import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.ActorContext;
-import akka.actor.typed.javadsl.Behaviors;
 import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.controller.Controller;
 import io.millrace.controller.api.ControllerCommand;
@@ -26,12 +25,12 @@ import io.millrace.node.cluster.membership.MembershipManager;
 import io.millrace.node.cluster.membership.RestartPlanner;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.LiveSettings;
-import io.millrace.node.passivation.ReplicaProxies;
+import io.millrace.node.lifecycle.OrphanedReplicaCleaner;
+import io.millrace.node.lifecycle.ReplicaRegistry;
 import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.node.replicas.LocalReplicaHost;
-import io.millrace.node.replicas.OrphanedReplicaCleaner;
 import io.millrace.node.replicas.ProducerMemoryMonitor;
-import io.millrace.node.replicas.ReplicaManager;
+import io.millrace.node.replicas.ReassignmentReporter;
 import io.millrace.node.routing.InspectionService;
 import io.millrace.node.routing.LeaderDirectory;
 import io.millrace.node.routing.LeaderView;
@@ -89,7 +88,6 @@ import java.util.function.Supplier;
  */
 final class NodeWiring {
     private static final String MEMBERSHIP = "membership";
-    private static final String REPLICA_MANAGER = "replica-manager";
 
     final MetadataView metadata;
     final BrokerLiveness liveness;
@@ -157,13 +155,17 @@ final class NodeWiring {
                 .announceWindows(() -> diskReport.space().followersAcceptRecords() ? caches.unflushedBytesMax() : 0);
         this.leaderDirectory = context.spawn(LeaderDirectory.create(settings.brokerId(), leaders), "leader-directory");
         LeaderDirectory.connect(leaderDirectory, PeerMessaging.of(system));
+        this.controller = context.spawn(controllerProxy.behavior(), "controller-proxy");
         this.replicas = new LocalReplicaHost(
                 context,
-                new ReplicaProxies.Services(
+                new ReplicaRegistry.Services(
                         liveSettings,
                         metadata,
                         leaders,
-                        startLeaderObserver()::tell,
+                        leaderDirectory,
+                        observed -> leaderObserver.accept(observed),
+                        context.spawn(ReassignmentReporter.create(metadata, controller), "reassignment-reporter"),
+                        orphans,
                         this::cleanupCheck,
                         resources.journalListener.incomplete()),
                 resources.dataDirectory,
@@ -180,7 +182,7 @@ final class NodeWiring {
 
         this.producerIds = new ProducerIdManager(system, replicas.metadataReplica(), metadata, settings.brokerId());
         this.metadataReader = new MetadataReader(system, replicas.metadataReplica(), metadata);
-        this.controller = context.spawn(controllerProxy.behavior(), "controller-proxy");
+
         this.controllerClient = new ControllerClient(
                 system, controller, () -> metadata.current().appliedIndex());
         registerCapacities();
@@ -222,36 +224,10 @@ final class NodeWiring {
      * @param observer receives the leader changes that the local replicas see
      */
     void start(Consumer<LeaderObserved> observer) {
-        leaderObserver = observer.andThen(observed -> {
-            if (observed.leader().isPresent()) {
-                replicas.openQueue().onLeaderKnown(observed.replica());
-            }
-        });
+        leaderObserver = observer;
         PeerMessaging.of(context.getSystem()).start();
         replicas.metadataReplica().tell(ReplicaMessage.Open.INSTANCE);
         startLoadReporter();
-    }
-
-    /**
-     * Starts the replica manager unless it is running. The data directory must be registered: until then it is unknown
-     * whether the directory lacks replicas that the cluster has assigned to this broker.
-     */
-    void startReplicaManager() {
-        if (context.getChild(REPLICA_MANAGER).isPresent()) {
-            return;
-        }
-        context.spawn(
-                ReplicaManager.create(
-                        settings.brokerId(),
-                        metadata,
-                        () -> liveSettings.get().retention(),
-                        replicas,
-                        replicas.openQueue(),
-                        leaderDirectory,
-                        controller,
-                        orphans,
-                        context.getSystem().dispatchers().lookup(logDispatcher())),
-                REPLICA_MANAGER);
     }
 
     /** Starts to join the Akka cluster, unless that has begun. It runs on Akka's own threads, away from all data. */
@@ -266,7 +242,7 @@ final class NodeWiring {
                             && !hasUnusableReplica.getAsBoolean(),
                     settings.remoteStorage().url().isPresent(),
                     replicas.metadataReplica()::tell,
-                    replicas.whenShardRunning(),
+                    replicas.registry().whenShardRunning(),
                     controllerProxy,
                     controllerBehavior());
             context.spawn(
@@ -274,14 +250,6 @@ final class NodeWiring {
                     MEMBERSHIP,
                     DispatcherSelector.fromConfig("akka.actor.internal-dispatcher"));
         }
-    }
-
-    private ActorRef<LeaderObserved> startLeaderObserver() {
-        Behavior<LeaderObserved> forwarder = Behaviors.receiveMessage(observed -> {
-            leaderObserver.accept(observed);
-            return Behaviors.same();
-        });
-        return context.spawn(forwarder, "leader-observer");
     }
 
     private void startDiskMonitor() {
@@ -297,7 +265,7 @@ final class NodeWiring {
             context.spawn(
                     Scrubber.create(
                             openLogs,
-                            replicas.proxies()::passiveLogs,
+                            replicas.registry()::passiveLogs,
                             settings.scrubBytesPerSecond(),
                             settings.scrubInterval()),
                     "scrubber",
@@ -417,7 +385,7 @@ final class NodeWiring {
         CapacityRegistry registry = resources.metrics.capacities();
         registry.register(controllerClient::usage);
         registry.register(inspection::usage);
-        registry.register(replicas.proxies()::usage);
+        registry.register(replicas.registry()::usage);
         registry.register(() -> new CapacityUsage(
                 "producer_state_bytes", producerMemory.usedBytes(), producerMemory.budgetBytes(), "", 0));
         registry.register(() -> PartitionShares.of(metadata.current()).usage());

@@ -226,7 +226,6 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(EntriesRead.class, this::onEntriesRead)
                 .onMessage(ReadFailed.class, this::onReadFailed)
                 .onMessage(ReplicaMessage.Open.class, open -> this)
-                .onMessage(ReplicaMessage.Delete.class, this::onDelete)
                 .onSignal(ChildFailed.class, this::onRaftFailed)
                 .onSignal(Terminated.class, ended -> onRaftTerminated())
                 .onSignal(PostStop.class, stopped -> onPostStop())
@@ -235,11 +234,6 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
 
     private Behavior<ReplicaMessage> onPeerMessage(ReplicaMessage.PeerMessage message) {
         raft.tell(new RaftCommand.Deliver(message.message()));
-        return this;
-    }
-
-    private Behavior<ReplicaMessage> onDelete(ReplicaMessage.Delete delete) {
-        getContext().getLog().error("Ignoring a request to delete this broker's metadata replica");
         return this;
     }
 

@@ -505,16 +505,6 @@ class MetadataReplicaTest {
         raft.expectMessage(new RaftCommand.Deliver(message.message()));
     }
 
-    @Test
-    void metadataReplicaIgnoresDeletion() {
-        becomeLeader(1);
-        replica.tell(ReplicaMessage.Delete.INSTANCE);
-        replica.tell(ReplicaMessage.Open.INSTANCE);
-        propose(1, register(1, 1));
-
-        raft.expectMessageClass(RaftCommand.Propose.class);
-    }
-
     @ParameterizedTest
     @ValueSource(strings = {"member failed", "member ended", "log unreadable", "entry unreadable", "entry missing"})
     void failureIsPublishedAndStopsTheReplica(String fault) {

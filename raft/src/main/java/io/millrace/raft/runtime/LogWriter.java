@@ -111,11 +111,6 @@ final class LogWriter {
     /** Changes the size at which a new segment is started. */
     record SetSegmentBytes(long bytes) implements Command {}
 
-    /** Closes and deletes the files, then stops. */
-    enum Delete implements Command {
-        INSTANCE
-    }
-
     /** Closes and quarantines the files, then stops. */
     enum Quarantine implements Command {
         INSTANCE
@@ -164,11 +159,6 @@ final class LogWriter {
         void deleteProducerSnapshots() throws IOException;
 
         default void clearLossMark() throws IOException {}
-
-        /** Closes the log and deletes its files. */
-        default void delete(SegmentedLog log) throws IOException {
-            log.delete();
-        }
 
         /** Quarantines the log, which must be closed. */
         void quarantine() throws IOException;
@@ -276,8 +266,7 @@ final class LogWriter {
             onFsyncTimeout();
         } else if (command instanceof MarkerTimeout) {
             onMarkerTimeout();
-        } else if (command instanceof Delete) {
-            onDelete();
+
         } else if (command instanceof Quarantine) {
             onQuarantine();
         } else {
@@ -462,20 +451,6 @@ final class LogWriter {
             fail("cannot fsync the log", e);
             return Optional.empty();
         }
-    }
-
-    private void onDelete() {
-        discardIncoming();
-        SegmentedLog open = log;
-        log = null;
-        if (open != null) {
-            try {
-                location.delete(open);
-            } catch (IOException | RuntimeException e) {
-                actor.log().warn("Cannot delete the log's files yet", e);
-            }
-        }
-        stopped = true;
     }
 
     private void onQuarantine() {

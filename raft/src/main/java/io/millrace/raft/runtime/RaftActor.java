@@ -92,8 +92,6 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     /** Null until the journal is replayed and the log is open. */
     private @Nullable RaftMember member;
 
-    private boolean deleted;
-
     /**
      * Creates the actor's behavior.
      *
@@ -199,13 +197,6 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
             LossMark.clear(context.disk().storageOf(group.id()));
         }
 
-        /** The disk renames the directory first, which needs one fsync instead of six. */
-        @Override
-        public void delete(SegmentedLog log) throws IOException {
-            log.abandon();
-            context.disk().delete(group.id());
-        }
-
         @Override
         public void quarantine() throws IOException {
             context.disk().quarantine(group.id());
@@ -260,7 +251,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         RaftMember stopping = member;
         if (stopping != null) {
             stopping.stop();
-            if (!deleted && !stopping.isPassivated()) {
+            if (!stopping.isPassivated()) {
                 stopping.resign();
             }
         }
@@ -287,17 +278,12 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         RaftMember running = member;
         boolean quarantined = running != null && running.isQuarantined();
         try {
-            if (command instanceof RaftCommand.Delete) {
-                writer.tell(LogWriter.Delete.INSTANCE);
-                deleted = true;
-                return Effect().none();
-            } else if (command instanceof WriterStopped) {
+            if (command instanceof WriterStopped) {
                 if (quarantined) {
                     owner.tell(new RaftEvent.Quarantined());
                 }
                 return Effect().stop();
-            } else if (deleted) {
-                return Effect().none();
+
             } else if (command instanceof FromLog fromLog && fromLog.event() instanceof LogWriter.Failed failed) {
                 return fail(failed);
             } else if (quarantined) {

@@ -5,9 +5,9 @@ import io.millrace.protocol.FlushPolicy;
 import io.millrace.raft.leader.RaftStatus;
 import io.millrace.raft.message.Message;
 import io.millrace.raft.model.EntryType;
+import io.millrace.raft.model.IdleState;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Payload;
-import io.millrace.raft.passivation.IdleState;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -112,18 +112,16 @@ public sealed interface RaftCommand {
     /** Reports that a broker is no longer alive, or that it has a new route. */
     record ReachabilityChanged(int brokerId, boolean reachable) implements RaftCommand {}
 
-    /** Deletes the log and stops the actor, because the group was removed permanently. */
-    enum Delete implements RaftCommand {
-        INSTANCE
-    }
-
     record GetStatus(ActorRef<RaftStatus> replyTo) implements RaftCommand {}
 
     /**
-     * Asks whether the member is quiesced with a log that is committed and ends at {@code index}.
+     * Asks whether the member's log is committed and durable, and ends at {@code index}. A leader must also have
+     * replicated all of it.
      *
+     * @param absentBrokers the brokers to which a leader need not have replicated it
      * @param stop whether an idle member also stops. A leader then does not resign, which would wake its followers.
      * @param result runs on the member's thread
      */
-    record CheckIdle(long index, boolean stop, Consumer<Optional<IdleState>> result) implements RaftCommand {}
+    record CheckIdle(long index, Set<Integer> absentBrokers, boolean stop, Consumer<Optional<IdleState>> result)
+            implements RaftCommand {}
 }

@@ -14,11 +14,11 @@ import io.millrace.raft.message.CommandResult;
 import io.millrace.raft.message.Input;
 import io.millrace.raft.message.Message;
 import io.millrace.raft.message.Output;
+import io.millrace.raft.model.IdleState;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Role;
 import io.millrace.raft.model.TermHistory;
-import io.millrace.raft.passivation.IdleState;
 import io.millrace.raft.snapshot.Snapshot;
 import io.millrace.raft.transport.FrameReceiver;
 import io.millrace.raft.transport.InboundFrame;
@@ -29,6 +29,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -308,7 +309,8 @@ final class RaftMember {
             get.replyTo().tell(core.status());
             return none();
         } else if (command instanceof RaftCommand.CheckIdle check) {
-            Optional<IdleState> idle = idleState().filter(state -> state.last().index() == check.index());
+            Optional<IdleState> idle = idleState(check.absentBrokers())
+                    .filter(state -> state.last().index() == check.index());
             passivated = check.stop() && idle.isPresent();
             check.result().accept(idle);
             return none();
@@ -316,15 +318,24 @@ final class RaftMember {
         return Done.UNHANDLED;
     }
 
-    private Optional<IdleState> idleState() {
+    private Optional<IdleState> idleState(Set<Integer> absentBrokers) {
         RaftStatus status = core.status();
         LogPosition last = status.lastPosition();
         Membership membership = core.membership();
-        boolean isSettled = quiesced && status.commitIndex() == last.index() && status.durableIndex() == last.index();
+        // The term is compared so that all members whose logs end here name the same leader.
+        boolean isSettled = status.commitIndex() == last.index()
+                && status.durableIndex() == last.index()
+                && last.term() == core.term();
+        boolean isReplicated = status.peers().entrySet().stream()
+                .allMatch(peer -> peer.getValue().matchIndex() == last.index()
+                        || absentBrokers.contains(peer.getKey().value()));
+        boolean needsRepair =
+                corrupted || !core.isRecovered() || !membership.learners().isEmpty();
         if (!isSettled
+                || !isReplicated
+                || needsRepair
                 || truncatingPrefix
-                || !core.isRecovered()
-                || !membership.learners().isEmpty()
+                || transferring
                 || !membership.isVoter(core.self())) {
             return Optional.empty();
         }

@@ -518,16 +518,6 @@ class RaftActorTest {
         replies.expectMessage(new TransferOutcome.Rejected(TransferRejection.NOT_A_VOTER));
     }
 
-    @Test
-    void memberDeletedWhileOpeningItsLogDoesNotStart() {
-        awaitStart();
-        KIT.stop(member, RaftFixtures.TIMEOUT);
-        member = start();
-        member.tell(RaftCommand.Delete.INSTANCE);
-        owner.expectTerminated(member, RaftFixtures.TIMEOUT);
-        assertThat(directory.resolve(id.group())).doesNotExist();
-    }
-
     private void startOn(Disk another) {
         awaitStart();
         KIT.stop(member, RaftFixtures.TIMEOUT);

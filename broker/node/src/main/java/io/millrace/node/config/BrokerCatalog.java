@@ -58,7 +58,10 @@ public final class BrokerCatalog {
             define("redo-log-size", STATIC, bytes(0, 1L << 40)),
             define("scrub-rate", STATIC, bytes(0, 1L << 40)),
             define("scrub-interval", STATIC, durations(ofMillis(1), ofDays(365))),
-            define("passivation.idle-time", DYNAMIC, durations(ofMillis(100), ofDays(365))),
+            define(
+                    "passivation.idle-time",
+                    DYNAMIC,
+                    durations(ofMillis(100), ofDays(365)).orAuto()),
             define("passivation.active-replicas", DYNAMIC, ints(0, 10_000_000)),
             define("passivation.eager-partitions", STATIC, ints(0, 10_000_000)),
             define("log-file", STATIC, TEXT),

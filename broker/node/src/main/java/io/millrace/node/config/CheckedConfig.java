@@ -118,6 +118,11 @@ final class CheckedConfig {
         return (Duration) get(key);
     }
 
+    /** Returns empty for {@code auto}. */
+    Optional<Duration> durationOrAuto(String key) {
+        return ((Optional<?>) get(key)).map(Duration.class::cast);
+    }
+
     long millis(String key) {
         return duration(key).toMillis();
     }

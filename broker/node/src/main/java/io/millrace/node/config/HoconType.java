@@ -8,6 +8,7 @@ import io.millrace.controller.setting.SettingType;
 import io.millrace.raft.log.Retention;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
@@ -95,6 +96,18 @@ record HoconType<T>(SettingType.Kind kind, String expected, T fallback, Getter<T
                         ? Retention.UNLIMITED
                         : toLong.applyAsLong(getter.get(config, key, problems)),
                 limit -> limit == Retention.UNLIMITED ? "-1" : limit.toString());
+    }
+
+    /** Also accepts {@code auto}, whose value is empty. */
+    HoconType<Optional<T>> orAuto() {
+        return new HoconType<>(
+                Kind.STRING,
+                expected + ", or auto",
+                Optional.empty(),
+                (config, key, problems) -> config.getString(key).equals("auto")
+                        ? Optional.empty()
+                        : Optional.of(getter.get(config, key, problems)),
+                value -> value.map(formatter).orElse("auto"));
     }
 
     /** Describes a size or duration to Kafka's clients as an INT, because Kafka's equivalent is one. */

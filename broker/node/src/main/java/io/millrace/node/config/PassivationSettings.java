@@ -1,17 +1,24 @@
 package io.millrace.node.config;
 
 import java.time.Duration;
+import java.util.Optional;
 
 /**
  * The settings under {@code millrace.passivation}.
  *
- * @param idleTime how long a partition must be unused before its replicas stop
- * @param activeReplicas the number of running replicas at which no more are woken for clients; 0 derives it from the
- *     heap
+ * @param idleTime how long a partition must be unused before its replicas stop; empty for {@code auto}
+ * @param activeReplicas the number of replicas that may run at once; 0 derives it from the heap
  * @param eagerPartitions the number of partitions in the cluster up to which new ones start before their first write
  */
-public record PassivationSettings(Duration idleTime, int activeReplicas, int eagerPartitions) {
+public record PassivationSettings(Optional<Duration> idleTime, int activeReplicas, int eagerPartitions) {
     private static final long HEAP_BYTES_PER_ACTIVE_REPLICA = 100 << 10;
+
+    private static final Duration AUTO_IDLE_TIME = Duration.ofMinutes(5);
+
+    /** Returns the idle time of a broker with this many replicas, or empty if it has too few to gain from passivation. */
+    public Optional<Duration> idleTimeFor(int replicas) {
+        return idleTime.or(() -> replicas > eagerPartitions ? Optional.of(AUTO_IDLE_TIME) : Optional.empty());
+    }
 
     public int activeReplicasMax() {
         return activeReplicas > 0

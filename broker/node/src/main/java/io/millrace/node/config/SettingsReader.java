@@ -76,7 +76,7 @@ final class SettingsReader {
                 config.bytes("scrub-rate"),
                 config.duration("scrub-interval"),
                 new PassivationSettings(
-                        config.duration("passivation.idle-time"),
+                        config.durationOrAuto("passivation.idle-time"),
                         config.integer("passivation.active-replicas"),
                         config.integer("passivation.eager-partitions")),
                 new CompactionScheduler.Settings(

@@ -2,7 +2,9 @@ package io.millrace.node.replicas;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
+import akka.actor.typed.ChildFailed;
 import akka.actor.typed.DispatcherSelector;
+import akka.actor.typed.Terminated;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import io.millrace.controller.liveness.BrokerLiveness;
@@ -15,24 +17,18 @@ import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.LiveSettings;
 import io.millrace.node.config.TopicSettingsCache;
-import io.millrace.node.passivation.ReplicaProxies;
+import io.millrace.node.lifecycle.ReplicaRegistry;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.node.routing.RequestRouter;
 import io.millrace.node.storage.ClusterIdentity;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.partition.hosting.ReplicaContext;
 import io.millrace.partition.hosting.ReplicaOwner;
-import io.millrace.partition.hosting.ReplicaSharding;
-import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.replica.PartitionActor;
-import io.millrace.partition.replica.PendingStatusRequests;
 import io.millrace.partition.replica.ReplicaSpec;
 import io.millrace.partition.replica.api.CompactionPolicy;
-import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.PartitionControl;
-import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.replica.api.SegmentPolicy;
 import io.millrace.partition.routing.PeerRouter;
 import io.millrace.partition.routing.ReplicaId;
@@ -44,7 +40,6 @@ import io.millrace.raft.log.Retention;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.model.NodeId;
-import io.millrace.raft.runtime.ElectionLimiter;
 import io.millrace.raft.runtime.RaftActor;
 import io.millrace.raft.runtime.RaftContext;
 import io.millrace.raft.runtime.RaftGroup;
@@ -55,8 +50,6 @@ import io.millrace.raft.transport.RaftMessageCodec;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
@@ -64,13 +57,13 @@ import java.util.stream.Collectors;
  * The factory and router for replicas. Local partitions run as sharded entities. The metadata replica is a plain actor,
  * because the Akka cluster depends on it. Messages for other brokers use the peer connections. Thread-safe.
  */
-public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalReplicas, ReplicaProxies.Host {
+public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalReplicas, ReplicaRegistry.Host {
     public static final long GROUPS_SEGMENT_BYTES = 4 << 20;
 
     /** The largest segment of the scheduler's payloads, which are not replayed. */
     public static final long PAYLOAD_SEGMENT_BYTES = 64 << 20;
 
-    private static final String SERVICE = ReplicaProxies.SERVICE;
+    private static final String SERVICE = ReplicaRegistry.SERVICE;
     private static final int METADATA_PROPOSALS_MAX = 1_000;
     /** The number of segments in a metadata log of maximum size. The log is truncated by whole segments. */
     private static final int METADATA_SEGMENTS = 4;
@@ -80,25 +73,25 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
     private final DataDirectory directory;
     private final MetadataView view;
     private final BrokerLiveness liveness;
-    private final Consumer<LeaderObserved> observer;
+
     private final PeerConnections peers;
     private final BrokerTiering tiering;
     private final PeerMessaging messaging;
     private final ActorRef<ReplicaMessage> metadataReplica;
-    private final ReplicaSharding sharding;
-    private final ReplicaProxies proxies;
+
+    private final ReplicaRegistry registry;
     private final TopicSettingsCache parsedSettings = new TopicSettingsCache();
-    private final ElectionLimiter elections;
-    private final ReplicaOpenQueue openQueue = new ReplicaOpenQueue();
+
+    private final ReplicaContext context;
 
     /**
-     * Starts the actors, as children of {@code parent}. No replica runs before it is sent a message.
+     * Starts the actors, as children of {@code parent}.
      *
      * @param contextFor creates the replicas' context, which refers to this router
      */
     public LocalReplicaHost(
             ActorContext<?> parent,
-            ReplicaProxies.Services services,
+            ReplicaRegistry.Services services,
             DataDirectory directory,
             BrokerLiveness liveness,
             PeerConnections peers,
@@ -109,77 +102,40 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
         this.directory = directory;
         this.view = services.metadata();
         this.liveness = liveness;
-        this.observer = services.observer();
+
         this.peers = peers;
         this.tiering = tiering;
         this.messaging = PeerMessaging.of(parent.getSystem());
-        ReplicaContext context = contextFor.apply(this);
-        this.elections = context.electionLimiter();
+        this.context = contextFor.apply(this);
+
         this.metadataReplica = parent.spawn(
                 metadataHost(context), "metadata", DispatcherSelector.fromConfig(RaftContext.METADATA_DISPATCHER));
-        this.sharding = new ReplicaSharding(parent.getSystem(), settings.brokerId(), id -> behaviorOf(id, context));
-        this.proxies = new ReplicaProxies(parent, this, services, context, peers.self());
+
+        this.registry = new ReplicaRegistry(parent, this, services, context, peers.self());
         messaging.registerAll(
                 SERVICE,
                 ReplicaMessage.class,
                 (id, message) -> sendOnDemand(ReplicaId.parse(id).on(settings.brokerId()), message));
         messaging.onPossibleLoss(brokerId -> metadataReplica.tell(new MetadataReplica.MessagesLost(brokerId)));
-        parent.spawn(ReplicaStarter.create(settings.brokerId(), view, peers, this), "replica-starter");
     }
 
     public ActorRef<ReplicaMessage> metadataReplica() {
         return metadataReplica;
     }
 
-    public ReplicaProxies proxies() {
-        return proxies;
-    }
-
-    /**
-     * Makes the running replicas save their producer state, so that they need not replay their logs after a restart.
-     */
-    public void saveState() {
-        sharding.broadcast(PartitionControl.SaveState.INSTANCE);
-    }
-
-    @Override
-    public boolean sendToEntity(ReplicaId id, ReplicaMessage message) {
-        return sharding.send(id, message);
-    }
-
-    @Override
-    public void onFoundPassive(ReplicaId id) {
-        openQueue.onStarted(id);
-    }
-
-    /** The coordinators of internal topics need their replicas at all times. */
-    private static boolean hasProxy(ReplicaId id) {
-        return !id.isMetadata() && !TopicName.isInternal(id.topic());
-    }
-
-    public ReplicaOpenQueue openQueue() {
-        return openQueue;
-    }
-
-    /** Completes when partitions can start on this broker. */
-    public CompletableFuture<?> whenShardRunning() {
-        return sharding.whenRunning();
+    public ReplicaRegistry registry() {
+        return registry;
     }
 
     @Override
     public boolean send(ReplicaId to, ReplicaMessage message) {
         if (to.brokerId() != settings.brokerId()) {
             return sendToPeer(to, message);
-        } else if (hasProxy(to)) {
-            return proxies.send(to, message);
-        } else if (message instanceof PartitionCommand.GetStatus request && openQueue.isWaiting(to)) {
-            // A health check asks all replicas, and must not start them.
-            PendingStatusRequests.respond(request, PartitionStatus.notRunning(to, "RECOVERING", null, 0));
-            return true;
-        } else if (!to.isMetadata()) {
-            return sharding.send(to, message);
+        } else if (to.isMetadata()) {
+            metadataReplica.tell(message);
+        } else {
+            registry.send(to, message);
         }
-        metadataReplica.tell(message);
         return true;
     }
 
@@ -205,7 +161,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                         .topic(partition.topic())
                         .filter(topic -> topic.id() == partition.topicId() && isAssignedLocally(topic, id))
                         .isPresent()
-                && (hasProxy(id) ? proxies.send(id, command) : sharding.sendDirectly(id, command));
+                && send(id, command);
     }
 
     /** Starts a partition's replicas on all brokers, unless they are running. */
@@ -220,10 +176,10 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                                 ReplicaMessage.Open.INSTANCE)));
     }
 
-    /** Like {@link #send}. An {@code Open} that does not come from the background means that a client is waiting. */
+    /** Like {@link #send}. An {@code Open} means that a client is waiting. */
     private void sendOnDemand(ReplicaId to, ReplicaMessage message) {
         if (message instanceof ReplicaMessage.Open && to.brokerId() == settings.brokerId()) {
-            elections.prioritize(to.groupKey());
+            context.electionLimiter().prioritize(to.groupKey());
         }
         send(to, message);
     }
@@ -249,46 +205,41 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
     /** Like a shard, it starts the replica on demand. It drops messages until the data directory has a cluster. */
     private Behavior<ReplicaMessage> metadataHost(ReplicaContext context) {
         ReplicaId id = MetadataReplica.idOn(settings.brokerId());
-        return Behaviors.receive((host, message) -> {
-            host.getChild("replica")
-                    .map(ActorRef::<ReplicaMessage>unsafeUpcast)
-                    .or(() -> directory
-                            .cluster()
-                            .map(cluster -> host.spawn(
-                                    metadataBehavior(id, cluster.identity(), context),
-                                    "replica",
-                                    DispatcherSelector.sameAsParent())))
-                    .ifPresent(replica -> replica.tell(message));
-            return Behaviors.same();
-        });
+        return Behaviors.receive(
+                (host, message) -> {
+                    host.getChild("replica")
+                            .map(ActorRef::<ReplicaMessage>unsafeUpcast)
+                            .or(() -> directory
+                                    .cluster()
+                                    .map(cluster -> host.spawn(
+                                            metadataBehavior(id, cluster.identity(), context),
+                                            "replica",
+                                            DispatcherSelector.sameAsParent())))
+                            .ifPresent(replica -> {
+                                host.watch(replica);
+                                replica.tell(message);
+                            });
+                    return Behaviors.same();
+                },
+                (host, signal) -> {
+                    if (signal instanceof Terminated && !(signal instanceof ChildFailed)) {
+                        host.getSelf().tell(ReplicaMessage.Open.INSTANCE); // It has set its damaged log aside.
+                        return Behaviors.same();
+                    }
+                    return Behaviors.unhandled();
+                });
     }
 
     @Override
-    public Optional<TopicMetadata> topicIfHosted(ReplicaId id) {
-        return view.current()
-                .topic(id.topic())
-                .filter(topic -> topic.id() == id.topicId() && isAssignedLocally(topic, id) && isDirectoryRegistered());
-    }
-
-    private Optional<ReplicaOwner> ownerOfStarting(ReplicaId id) {
-        return hasProxy(id) ? proxies.onEntityStarting(id) : Optional.of(observer::accept);
-    }
-
-    private Optional<Behavior<ReplicaMessage>> behaviorOf(ReplicaId id, ReplicaContext context) {
-        return topicIfHosted(id)
-                // Start a sole replica only from current metadata, because it will elect itself.
-                .filter(topic -> view.caughtUp() || otherReplicaCount(topic, id) > 0)
-                .flatMap(topic -> ownerOfStarting(id).map(owner -> {
-                    openQueue.onStarted(id);
-                    return PartitionActor.create(
-                            () -> spec(id, latest(topic)),
-                            () -> live.get().partition(),
-                            topic.hasInternalName()
-                                    ? () -> ClusterRole.INITIAL
-                                    : () -> view.current().role(),
-                            contextOf(topic, context),
-                            owner);
-                }));
+    public Behavior<ReplicaMessage> behavior(ReplicaId id, TopicMetadata topic, ReplicaOwner owner) {
+        return PartitionActor.create(
+                () -> spec(id, latest(topic)),
+                () -> live.get().partition(),
+                topic.hasInternalName()
+                        ? () -> ClusterRole.INITIAL
+                        : () -> view.current().role(),
+                contextOf(topic, context),
+                owner);
     }
 
     /**
@@ -376,7 +327,8 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
      * Returns whether the data directory is registered, and the metadata does not list a different directory for this
      * broker.
      */
-    private boolean isDirectoryRegistered() {
+    @Override
+    public boolean isDirectoryRegistered() {
         return directory.isRegistered()
                 && view.current()
                         .broker(settings.brokerId())
@@ -393,19 +345,15 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
     private Behavior<ReplicaMessage> metadataBehavior(ReplicaId id, ClusterIdentity identity, ReplicaContext context) {
         long logBytesMax = settings.cluster().metadataLogBytesMax();
         ReplicaContext smallSegments = context.withLog(context.log().withSegmentBytes(logBytesMax / METADATA_SEGMENTS));
-        return ReplicaSupervisor.create(
-                context.monotonicMillis(),
-                () -> {}, // the metadata replica is never deleted
-                observed -> {},
-                lifecycle -> MetadataReplica.create(
-                        settings.brokerId(),
-                        identity.initialVoters(),
-                        () -> peers.routes().keySet(),
-                        view,
-                        this,
-                        owner -> RaftActor.create(metadataGroup(id, identity), smallSegments, owner),
-                        METADATA_PROPOSALS_MAX,
-                        logBytesMax));
+        return MetadataReplica.create(
+                settings.brokerId(),
+                identity.initialVoters(),
+                () -> peers.routes().keySet(),
+                view,
+                this,
+                owner -> RaftActor.create(metadataGroup(id, identity), smallSegments, owner),
+                METADATA_PROPOSALS_MAX,
+                logBytesMax);
     }
 
     /**

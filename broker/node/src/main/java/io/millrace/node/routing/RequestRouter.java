@@ -115,6 +115,9 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         int waiting;
         /** The leader that has all the other requests, as far as is known. */
         @Nullable ActorRef<PartitionCommand> leader;
+
+        /** When a request without a leader may next ask the replicas to start. They can stop again at any time. */
+        long nextOpenMillis = Long.MIN_VALUE;
     }
 
     private final TimerScheduler<Command> timers;
@@ -218,7 +221,8 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         partitionQueue.requests.put(request.id, request);
         partitionQueue.waiting++;
         ActorRef<PartitionCommand> leader = readyLeader(key);
-        if (leader == null && partitionQueue.waiting == 1) {
+        if (leader == null && now >= partitionQueue.nextOpenMillis) {
+            partitionQueue.nextOpenMillis = now + Backoff.FAULT.delayMillis();
             view.onLeaderNeeded(request.call.target());
         }
         // To keep the order, a request waits if an earlier one is waiting.

@@ -10,7 +10,7 @@ import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.coordinator.group.GroupLagCache;
 import io.millrace.node.config.DiskReserve;
-import io.millrace.node.passivation.ReplicaProxies;
+import io.millrace.node.lifecycle.ReplicaRegistry;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.storage.DiskReport;
@@ -50,7 +50,7 @@ public final class BrokerGauges {
             IntSupplier consumeStreams,
             LongSupplier cacheBytes,
             OpenLogs logs,
-            ReplicaProxies proxies,
+            ReplicaRegistry localReplicas,
             LedPartitions led,
             DiskReserve diskReserve,
             DiskReport disk,
@@ -191,9 +191,12 @@ public final class BrokerGauges {
         gauge(
                 "millrace.replicas.passive",
                 "Replicas on this broker that have stopped because they are idle.",
-                sources.proxies()::passiveCount);
-        FunctionCounter.builder("millrace.replica.wakeups", sources.proxies(), ReplicaProxies::wakeUpCount)
+                sources.localReplicas()::passiveCount);
+        FunctionCounter.builder("millrace.replica.wakeups", sources.localReplicas(), ReplicaRegistry::wakeUpCount)
                 .description("Passive replicas on this broker that have started again.")
+                .register(registry);
+        FunctionCounter.builder("millrace.replica.evictions", sources.localReplicas(), ReplicaRegistry::evictionCount)
+                .description("Replicas that had to stop because this broker was at passivation.active-replicas.")
                 .register(registry);
     }
 
@@ -266,7 +269,8 @@ public final class BrokerGauges {
         Map<String, Long> bytesByLabel = new TreeMap<>();
         Map<String, Long> bytesByTopic =
                 sources.logs().sizeBytesBy(member -> ReplicaId.of(member).topic());
-        sources.proxies().forEachPassive((replica, bytes) -> bytesByTopic.merge(replica.topic(), bytes, Long::sum));
+        sources.localReplicas()
+                .forEachPassive((replica, bytes) -> bytesByTopic.merge(replica.topic(), bytes, Long::sum));
         bytesByTopic.forEach((topic, bytes) -> {
             if (existing.containsKey(topic)) { // a log may outlive its topic for a moment
                 topics.of(topic);

@@ -2,15 +2,14 @@ package io.millrace.partition.hosting;
 
 import io.millrace.partition.replica.compaction.CompactionCheck;
 import io.millrace.partition.routing.ReplicaMessage;
-import io.millrace.raft.model.LogPosition;
-import java.util.Optional;
+import java.util.Set;
 
 /**
- * The question whether a replica is idle. The response goes to its {@link ReplicaOwner}.
+ * The question whether a replica could passivate now. The replica first starts any cleanup that is due. It responds with
+ * {@link ReplicaOwner#onIdle}, or not at all.
  *
- * @param idleMillis how long its records must have been neither read nor, on a leader, written
- * @param stopAt if present, an idle replica whose log ends there passivates. The sender must hold back all requests
- *     until it has the response.
+ * @param urgent whether to ignore cleanup that is due. The replica would then have to wake for it later.
+ * @param absentBrokers the brokers whose replicas need not have the leader's whole log
  */
-public record PassivationCheck(CompactionCheck cleanup, long idleMillis, Optional<LogPosition> stopAt)
+public record PassivationCheck(CompactionCheck cleanup, boolean urgent, Set<Integer> absentBrokers)
         implements ReplicaMessage {}

@@ -35,6 +35,17 @@ public final class LoadMeter {
     /** The size of a passive replica's log. */
     private volatile long passiveBytes;
 
+    private final Runnable onUsed;
+
+    public LoadMeter() {
+        this(() -> {});
+    }
+
+    /** @param onUsed runs on the caller's thread whenever records are appended or fetched */
+    public LoadMeter(Runnable onUsed) {
+        this.onUsed = onUsed;
+    }
+
     public PublishedOffsets offsets() {
         return offsets;
     }
@@ -58,7 +69,15 @@ public final class LoadMeter {
         requests.incrementAndGet();
     }
 
+    /** Records that the log has new entries, on a leader or on a follower. */
+    public void appended() {
+        onUsed.run();
+    }
+
     public void fetched(int bytes) {
+        if (bytes > 0) {
+            onUsed.run();
+        }
         bytesOut.addAndGet(bytes);
         requests.incrementAndGet();
     }

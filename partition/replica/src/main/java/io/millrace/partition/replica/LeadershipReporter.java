@@ -32,9 +32,7 @@ final class LeadershipReporter {
     }
 
     ReplicaOwner.FirstCampaign firstCampaign() {
-        ReplicaSpec spec = state.spec();
-        return owner.firstCampaign(spec.isBootstrapMember()
-                && spec.bootstrapBrokers().get(0) == spec.id().brokerId());
+        return owner.firstCampaign();
     }
 
     void reportOffsets() {

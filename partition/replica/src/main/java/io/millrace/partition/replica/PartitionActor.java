@@ -14,9 +14,11 @@ import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.japi.function.Function;
 import io.millrace.partition.hosting.PassivationCheck;
+import io.millrace.partition.hosting.PassivationRequest;
 import io.millrace.partition.hosting.ReplicaContext;
+import io.millrace.partition.hosting.ReplicaFailure;
 import io.millrace.partition.hosting.ReplicaOwner;
-import io.millrace.partition.hosting.ReplicaSupervisor;
+import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionCommand.CancelFetch;
@@ -39,17 +41,14 @@ import io.millrace.partition.replica.recovery.PartitionStateMachine;
 import io.millrace.partition.replica.recovery.ProducerSnapshotStore;
 import io.millrace.partition.replica.recovery.ProducerStateManager;
 import io.millrace.partition.replica.remote.TieringCheck;
-import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.leader.RaftStatus;
 import io.millrace.raft.log.LogClosedException;
 import io.millrace.raft.log.LogCorruption;
-import io.millrace.raft.log.cache.OpenLogs;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.OutOfSpace;
-import io.millrace.raft.log.table.LogBound;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.runtime.RaftActor;
@@ -73,8 +72,8 @@ import org.jspecify.annotations.Nullable;
  * One replica of a partition: the actor that serves produce and fetch requests on top of a Raft log. Its child, a
  * {@link RaftActor}, replicates the log.
  *
- * <p>This class routes messages to the parts of the replica, and handles its lifecycle: reconfiguration, failure,
- * restart and deletion. All parts run on this actor's thread. Start reading at {@code RaftEventHandler}.
+ * <p>This class routes messages to the parts of the replica, and reports failures to its {@link ReplicaOwner},
+ * which decides when it stops. All parts run on this actor's thread. Start reading at {@code RaftEventHandler}.
  */
 public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
@@ -86,16 +85,11 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
     private record RaftPassivated(Optional<ReplicaSummary> summary) implements ReplicaMessage {}
 
-    private enum RetryOpen implements ReplicaMessage {
-        INSTANCE
-    }
-
-    private final TimerScheduler<ReplicaMessage> timers;
     private final Supplier<ReplicaSpec> latestSpec;
-    private final ReplicaSupervisor.InstanceContext supervision;
+
     private final Disk disk;
     private final ReplicaOwner owner;
-    private final OpenLogs openLogs;
+
     private final long defaultSegmentBytes;
     private final ActorRef<RaftCommand> raft;
 
@@ -115,22 +109,21 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private final RaftEventHandler eventHandler;
     private final IdleDetector idleness;
 
-    private boolean deleting;
-    /** Whether a new replica actor replaces this one once the Raft member has stopped. */
-    private boolean restarting;
+    /** Whether the owner has asked this actor to stop. */
+    private boolean stopping;
 
     private boolean raftStopped;
 
-    /** The check for which the Raft member has been asked to stop, unless it has refused. */
-    private @Nullable PassivationCheck passivating;
+    /** Whether the Raft member has been asked to passivate, and has not refused. */
+    private boolean passivating;
     /** Present once the Raft member has agreed to passivate. */
     private @Nullable ReplicaSummary summary;
 
     /**
-     * Creates a supervised replica, which is restarted whenever it has to reopen its log.
+     * Creates one run of a replica.
      *
-     * @param spec supplies the current specification; called at each start and on {@link PartitionControl.Reconfigure}
-     * @param settings supplies the current settings; called at each start, and at each use of a dynamic setting
+     * @param spec supplies the current specification; called at the start and on {@link PartitionControl.Reconfigure}
+     * @param settings supplies the current settings; called at the start, and at each use of a dynamic setting
      * @param clusterRole supplies the role in this broker's metadata; called for each write
      * @param owner is notified of leader changes and of the replica's lifecycle
      */
@@ -140,16 +133,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
             Supplier<ClusterRole> clusterRole,
             ReplicaContext context,
             ReplicaOwner owner) {
-        ReplicaId id = spec.get().id();
-        return ReplicaSupervisor.create(
-                context.monotonicMillis(),
-                () -> {
-                    context.disk().delete(id);
-                    context.openLogs().onDeleted(id);
-                },
-                owner,
-                supervision -> Behaviors.setup(actor -> Behaviors.withTimers(timers ->
-                        new PartitionActor(actor, timers, spec, settings, clusterRole, supervision, context, owner))));
+        return Behaviors.setup(actor -> Behaviors.withTimers(
+                timers -> new PartitionActor(actor, timers, spec, settings, clusterRole, context, owner)));
     }
 
     private PartitionActor(
@@ -158,18 +143,17 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
             Supplier<ReplicaSpec> latestSpec,
             Supplier<PartitionSettings> latestSettings,
             Supplier<ClusterRole> clusterRole,
-            ReplicaSupervisor.InstanceContext supervision,
             ReplicaContext context,
             ReplicaOwner owner) {
         super(actor);
         ReplicaSpec spec = latestSpec.get();
         PartitionSettings settings = latestSettings.get();
-        this.timers = timers;
+
         this.latestSpec = latestSpec;
-        this.supervision = supervision;
+
         this.disk = context.disk();
         this.owner = owner;
-        this.openLogs = context.openLogs();
+
         this.defaultSegmentBytes = context.log().segmentBytes();
         AtomicLong logStartOffset = new AtomicLong();
         AtomicReference<@Nullable ManifestPointer> manifest = new AtomicReference<>();
@@ -183,7 +167,13 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         this.producerState = new ProducerStateManager(
                 actor, spec.id(), spec.dedup(), disk, logDispatcher, snapshotIntervalBytes, new ProducerStateOwner());
         this.state = new ReplicaState(
-                spec, raft, eventQueue::isPaused, producerState::transactions, logStartOffset, manifest);
+                spec,
+                raft,
+                eventQueue::isPaused,
+                producerState::transactions,
+                logStartOffset,
+                manifest,
+                new LoadMeter(owner::onUsed));
         WriteAdmission admission = new WriteAdmission(
                 spec.dedup().isPresent(),
                 () -> latestSettings.get().producerExpiryMillis(),
@@ -214,7 +204,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 eventQueue,
                 new RaftEventHandler.Listeners(
                         producerState, evictor, writes, reads, retention, tiering, reassignment, leadership));
-        this.idleness = new IdleDetector(state, retention, compaction, context.monotonicMillis());
+        this.idleness = new IdleDetector(state, retention, compaction);
         retention.subscribe();
         subscribeToFrequentChecks(spec);
     }
@@ -268,7 +258,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         return newReceiveBuilder()
                 .onMessage(RaftEventReceived.class, handle(received -> onRaftEvent(received.event())))
                 .onMessage(ReplicaMessage.PeerMessage.class, handle(this::onPeerMessage))
-                .onMessage(Produce.class, handle(writes::write))
+                .onMessage(Produce.class, handle(this::onProduce))
                 .onMessage(PartitionCommand.ProduceInTerm.class, handle(writes::write))
                 .onMessage(PartitionCommand.DescribeProducers.class, handle(writes::describeProducers))
                 .onMessage(PartitionCommand.SealPartition.class, handle(writes::seal))
@@ -278,7 +268,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(Fetch.class, handle(this::onFetch))
                 .onMessage(CancelFetch.class, handle(reads::cancel))
                 .onMessage(GetOffsets.class, handle(reads::read))
-                .onMessage(ReadHandler.Internal.class, handle(reads::on))
+                .onMessage(ReadHandler.Internal.class, this::onReadEvent)
                 .onMessage(PartitionCommand.TransferLeadership.class, handle(this::onTransferLeadership))
                 .onMessage(LeadershipTransfer.Internal.class, handle(leadershipTransfer::on))
                 .onMessage(GetStatus.class, handle(status::onRequest))
@@ -286,7 +276,6 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(RaftEventHandler.OffsetLookedUp.class, handle(this::onOffsetLookedUp))
                 .onMessage(ProducerStateManager.Event.class, handle(this::onProducerStateEvent))
                 .onMessage(ProducerEvictor.Share.class, handle(evictor::onShare))
-                .onMessageEquals(RetryOpen.INSTANCE, this::onRetryOpen)
                 .onMessage(WriteHandler.OutOfOrderTimeout.class, handle(timeout -> writes.onOutOfOrderTimeout()))
                 .onMessageEquals(WriteHandler.LingerTimeout.INSTANCE, this::onLingerExpired)
                 .onMessage(PartitionControl.ApplyRetention.class, withLatestSpec(retention::applyRetention))
@@ -300,18 +289,18 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessageEquals(PartitionControl.Reconfigure.INSTANCE, this::onReconfigure)
                 .onMessage(PartitionControl.Reassign.class, handle(this::onReassign))
                 .onMessage(PassivationCheck.class, withLatestSpec(this::onPassivationCheck))
+                .onMessage(PassivationRequest.class, withLatestSpec(this::onPassivationRequest))
                 .onMessage(RaftPassivated.class, handle(this::onRaftPassivated))
                 .onMessage(PartitionControl.SaveState.class, handle(save -> onSaveState()))
                 .onMessage(
                         PartitionControl.ReportCorruption.class, handle(found -> state.onCorruption(found.problem())))
-                // A message from the leader may have started this replica before the broker knew the current settings.
                 .onMessageEquals(ReplicaMessage.Open.INSTANCE, this::onReconfigure)
-                .onMessageEquals(ReplicaMessage.Delete.INSTANCE, this::onDelete)
-                .onMessageEquals(ReplicaMessage.Stop.INSTANCE, Behaviors::stopped)
+                .onMessageEquals(ReplicaMessage.Stop.INSTANCE, this::onStop)
                 .onSignal(ChildFailed.class, this::onRaftFailed)
-                .onSignal(Terminated.class, terminated -> onRaftStopped("stopped"))
+                .onSignal(Terminated.class, terminated -> onRaftStopped("its Raft member has stopped"))
                 .onSignal(PostStop.class, signal -> {
                     state.stopServing();
+                    leadership.withdrawLoad();
                     evictor.close();
                     compaction.cancel();
                     tiering.abandon();
@@ -343,9 +332,20 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         sendIfRunning(new RaftCommand.Deliver(message.message()));
     }
 
+    /** A rejected write is a use too, because its producer will retry it. */
+    private void onProduce(Produce produce) {
+        owner.onUsed();
+        writes.write(produce);
+    }
+
+    private Behavior<ReplicaMessage> onReadEvent(ReadHandler.Internal event) {
+        reads.on(event);
+        return stopIfDone();
+    }
+
     /** A fetch that skips empty batches sends itself again, and so can arrive after the decision to passivate. */
     private void onFetch(Fetch fetch) {
-        if (passivating != null) {
+        if (passivating) {
             owner.onReturned(fetch);
         } else {
             reads.read(fetch);
@@ -395,13 +395,12 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 getContext().getLog().error("{} continues with a damaged log: {}", state.id(), detected.problem());
             }
         } else if (event instanceof RaftEvent.Quarantined) {
-            restarting = true;
-            stop("the replica is restarting after setting its damaged log aside");
+            endRun(ReplicaFailure.Kind.NEEDS_RESTART, "the replica is restarting after setting its damaged log aside");
         } else if (event instanceof RaftEvent.Failed failed) {
             if (failed.ioError()) {
                 failUntilDiskWorks(failed.problem());
             } else {
-                fail(failed.problem());
+                fail(ReplicaFailure.Kind.PERMANENT, failed.problem());
             }
         } else {
             throw new IllegalStateException("Unhandled Raft event: " + event);
@@ -444,6 +443,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private final class ProducerStateOwner implements ProducerStateManager.Listener {
         @Override
         public void onProgress() {
+            owner.onUsed(); // A long replay would never finish if the replica were stopped as unused.
             eventHandler.onProducerStateAdvanced();
         }
 
@@ -474,9 +474,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         getContext().getLog().info("The settings of {} have changed", state.id());
         if (!latest.dedup().equals(previous.dedup())) {
             // The deduplication window depends on these bounds from the first entry on, so it must be rebuilt.
-            restarting = true;
-            stop("the replica is restarting with new settings");
-            getContext().stop(raft);
+            endRun(ReplicaFailure.Kind.NEEDS_RESTART, "the replica is restarting with new settings");
             return this;
         }
         if (!latest.flush().equals(previous.flush())) {
@@ -495,39 +493,47 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     }
 
     private void onPassivationCheck(PassivationCheck check) {
-        if (!isIdle(check)) {
-            owner.onChecked(check, Optional.empty());
-        } else if (check.stopAt().isEmpty()) {
-            raft.tell(new RaftCommand.CheckIdle(state.commitIndex(), false, idle -> owner.onChecked(check, idle)));
-        } else {
-            passivating = check;
-            reads.drainDelayedFetches(owner::onReturned);
-            var summarize = idleness.summarize(check.cleanup().nowMillis());
-            ActorRef<ReplicaMessage> self = getContext().getSelf();
+        if (isIdle(check)) {
             raft.tell(new RaftCommand.CheckIdle(
-                    state.commitIndex(), true, idle -> self.tell(new RaftPassivated(idle.map(summarize)))));
+                    state.commitIndex(), check.absentBrokers(), false, idle -> idle.ifPresent(owner::onIdle)));
         }
     }
 
-    private boolean isIdle(PassivationCheck check) {
-        if (state.isStopped() || !state.isOpen() || !idleness.isUnusedFor(check.idleMillis())) {
-            return false;
+    private void onPassivationRequest(PassivationRequest request) {
+        PassivationCheck check = request.check();
+        if (!isIdle(check) || request.position().index() != state.commitIndex() || state.manifest() != null) {
+            owner.onPassivationRefused();
+            return;
         }
-        long nowMillis = check.cleanup().nowMillis();
-        // The periodic checks may be minutes away, and the replica cannot passivate until their work is done.
-        onFrequentCheck(new FrequentCheck(check.cleanup()));
-        return check.stopAt()
-                        .filter(position -> position.index() != state.commitIndex())
-                        .isEmpty()
-                && !writes.hasPendingWrites()
+        passivating = true;
+        reads.drainDelayedFetches(owner::onReturned);
+        var summarize = idleness.summarize(check.cleanup().nowMillis());
+        ActorRef<ReplicaMessage> self = getContext().getSelf();
+        raft.tell(new RaftCommand.CheckIdle(
+                state.commitIndex(),
+                check.absentBrokers(),
+                true,
+                idle -> self.tell(new RaftPassivated(idle.map(summarize)))));
+    }
+
+    private boolean isIdle(PassivationCheck check) {
+        if (state.isStopped() || !state.isOpen()) {
+            return false;
+        } else if (!check.urgent()) {
+            // The periodic checks may be minutes away, and the replica should not passivate until their work is done.
+            onFrequentCheck(new FrequentCheck(check.cleanup()));
+        }
+        return !writes.hasPendingWrites()
                 && !reads.isBusy()
                 && !leadershipTransfer.isInProgress()
-                && idleness.hasNoWork(nowMillis, disk.space());
+                && idleness.canSummarize()
+                && (check.urgent() || !idleness.isCleanupDue(check.cleanup().nowMillis(), disk.space()));
     }
 
     private void onRaftPassivated(RaftPassivated result) {
         if (state.isStopped() || result.summary().isEmpty()) {
-            refusePassivation();
+            passivating = false;
+            owner.onPassivationRefused();
             return;
         }
         summary = result.summary().orElseThrow();
@@ -536,31 +542,19 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         state.stop("the replica is passive");
     }
 
-    private void refusePassivation() {
-        if (passivating != null) {
-            owner.onChecked(passivating, Optional.empty());
-            passivating = null;
+    private Behavior<ReplicaMessage> onStop() {
+        stopping = true;
+        if (!state.isStopped()) {
+            producerState.saveBeforeStop();
+            reads.drainDelayedFetches(owner::onReturned);
+            stopServing("the replica is stopping");
         }
+        return stopIfDone();
     }
 
-    private Behavior<ReplicaMessage> passivate(ReplicaSummary closed) {
-        LogBound row = openLogs.boundOf(state.id());
-        supervision.supervisor().tell(new ReplicaSupervisor.Passivated(() -> Optional.of(closed)
-                .filter(it -> row.setSummary(it.raft().last(), it.toBytes()))));
-        return Behaviors.stopped();
-    }
-
-    private Behavior<ReplicaMessage> onDelete() {
-        if (raftStopped) {
-            return Behaviors.stopped(); // The replica failed earlier. The supervisor deletes its files.
-        }
-        if (!deleting) {
-            deleting = true;
-            getContext().getLog().debug("Deleting {}", state.id());
-            stop("the replica is being deleted");
-            raft.tell(RaftCommand.Delete.INSTANCE);
-        }
-        return this;
+    /** The actor waits for the reads in progress, because nothing else would respond to their requests. */
+    private Behavior<ReplicaMessage> stopIfDone() {
+        return stopping && raftStopped && !reads.isBusy() ? Behaviors.stopped() : this;
     }
 
     private Behavior<ReplicaMessage> onRaftFailed(ChildFailed failed) {
@@ -570,73 +564,47 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
     private Behavior<ReplicaMessage> onRaftStopped(String reason) {
         raftStopped = true;
-        if (deleting) {
+        if (summary != null) {
+            owner.onPassivated(summary);
             return Behaviors.stopped();
         }
-        if (summary != null) {
-            return passivate(summary);
-        } else if (restarting) {
-            requestRestart();
-        } else {
-            fail(reason);
-        }
-        return this;
-    }
-
-    private Behavior<ReplicaMessage> onRetryOpen() {
-        if (!raftStopped || !disk.space().hasReserve() || disk.isFailing()) {
-            timers.startSingleTimer(RetryOpen.INSTANCE, supervision.reopenAfter());
-            return this;
-        }
-        getContext().getLog().info("Reopening {} after a disk error", state.id());
-        requestRestart();
-        return this;
-    }
-
-    private void requestRestart() {
-        supervision
-                .supervisor()
-                .tell(new ReplicaSupervisor.RestartRequest(getContext().getSelf()));
+        fail(ReplicaFailure.Kind.TRANSIENT, reason);
+        return stopIfDone();
     }
 
     private void runOrFail(Runnable action) {
         try {
             action.run();
         } catch (RuntimeException e) {
-            // If the exception escaped, sharding would restart the replica on the next message and hide the failure.
+            // The log is the input of this action, so another run would fail in the same way.
             getContext().getLog().error("{} is stopping after an unexpected error", state.id(), e);
-            fail(String.valueOf(e.getMessage()));
+            fail(ReplicaFailure.Kind.PERMANENT, String.valueOf(e.getMessage()));
         }
     }
 
-    /**
-     * Stops the replica after an I/O error, and replaces it once the disk works. The failed operation is never
-     * repeated, because a second fsync can succeed without the data. The new replica runs the log through recovery
-     * instead.
-     */
     private void failUntilDiskWorks(String reason) {
+        fail(
+                OutOfSpace.matchesMessage(reason) ? ReplicaFailure.Kind.OUT_OF_SPACE : ReplicaFailure.Kind.TRANSIENT,
+                reason);
+    }
+
+    /** Ends this run after a fault, unless it has already ended. */
+    private void fail(ReplicaFailure.Kind kind, String reason) {
         if (!state.isStopped()) {
-            state.setOutOfSpace(OutOfSpace.matchesMessage(reason));
-            fail(reason);
-            timers.startSingleTimer(RetryOpen.INSTANCE, supervision.reopenAfter());
+            getContext().getLog().error("{} has failed: {}", state.id(), reason);
+            state.setOutOfSpace(kind == ReplicaFailure.Kind.OUT_OF_SPACE);
+            endRun(kind, reason);
         }
     }
 
-    /** Stops the replica after a fault. The actor stays alive, to report the reason to every request. */
-    private void fail(String reason) {
-        if (state.isStopped()) {
-            return;
-        }
-        getContext().getLog().error("{} has failed: {}", state.id(), reason);
-        stop(reason);
-        getContext().stop(raft); // A replica that cannot serve must neither lead nor vote.
+    /** The actor stays alive until its owner stops it, so that every request that was sent to it gets a response. */
+    private void endRun(ReplicaFailure.Kind kind, String reason) {
+        stopServing(reason);
+        owner.onFailed(new ReplicaFailure(kind, reason));
     }
 
     /** Stops serving for good, and completes every pending request. */
-    private void stop(String reason) {
-        if (state.isStopped()) {
-            return;
-        }
+    private void stopServing(String reason) {
         state.stop(reason);
         eventQueue.clear();
         compaction.cancel();
@@ -646,10 +614,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         retention.abandonProposed();
         tiering.abandon();
         status.onStopped();
-        owner.onFailed();
-        refusePassivation();
-        if (!deleting) { // The broker no longer tracks the leaders of a deleted topic.
-            leadership.reportLeader();
-        }
+        leadership.reportLeader();
+        getContext().stop(raft); // A replica that cannot serve must neither lead nor vote.
     }
 }

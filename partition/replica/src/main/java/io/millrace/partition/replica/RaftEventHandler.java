@@ -152,6 +152,7 @@ final class RaftEventHandler {
                     entry.type() == EntryType.DATA ? offsetReader.nextOffset(entry.payload(), before) : before);
         }
         producerState.onAppended(entries);
+        state.load().appended();
         if (!entries.isEmpty() && entries.get(entries.size() - 1).term() != state.term()) {
             // Another leader wrote these entries, and the role change is about to arrive. Until then, this replica must
             // not base a response on entries that are not committed.

@@ -49,7 +49,7 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
     private final BooleanSupplier isLookingUpOffset;
     private final Supplier<Optional<TransactionIndex>> transactions;
     private final QuorumFlushTracker quorumFlush = new QuorumFlushTracker();
-    private final LoadMeter load = new LoadMeter();
+    private final LoadMeter load;
 
     /** The Raft member reads this when it builds a snapshot. */
     private final AtomicLong logStartOffset;
@@ -86,7 +86,9 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
             BooleanSupplier isLookingUpOffset,
             Supplier<Optional<TransactionIndex>> transactions,
             AtomicLong logStartOffset,
-            AtomicReference<@Nullable ManifestPointer> manifest) {
+            AtomicReference<@Nullable ManifestPointer> manifest,
+            LoadMeter load) {
+        this.load = load;
         this.manifest = manifest;
         this.logStartOffset = logStartOffset;
         this.spec = spec;

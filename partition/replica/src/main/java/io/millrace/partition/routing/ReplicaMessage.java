@@ -2,29 +2,19 @@ package io.millrace.partition.routing;
 
 import io.millrace.raft.message.Message;
 
-/**
- * A message that can be sent to a replica by its {@link ReplicaId} through cluster sharding. Any such message starts
- * the replica on its broker. A replica that is not in its broker's metadata stops immediately.
- */
+/** A message that can be sent to a replica by its {@link ReplicaId}. */
 public interface ReplicaMessage {
 
-    /** Starts the replica if it is not running. */
+    /** Reports that the replica is needed. Its broker starts it, unless it runs or a summary can stand in for it. */
     enum Open implements ReplicaMessage {
         INSTANCE
     }
 
-    /**
-     * Stops a replica that has closed its files and has been replaced by a new instance. Sent only by its supervisor.
-     */
+    /** Makes a replica fail its pending requests, close its log and stop. Only its owner sends this. */
     enum Stop implements ReplicaMessage {
         INSTANCE
     }
 
-    /** Stops a replica that is no longer needed and deletes its files. Local only. */
-    enum Delete implements ReplicaMessage {
-        INSTANCE
-    }
-
-    /** A Raft message. It passes through sharding only while the receiving member is not running yet. */
+    /** A Raft message. It takes this form only while the receiving member is not running yet. */
     record PeerMessage(Message message) implements ReplicaMessage {}
 }

@@ -1,15 +1,13 @@
 package io.millrace.partition.hosting;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.typed.Cluster;
 import akka.cluster.typed.Join;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.partition.routing.ReplicaId;
-import io.millrace.partition.routing.ReplicaMessage;
-import io.millrace.testing.Await;
-import java.util.Optional;
-import java.util.concurrent.atomic.AtomicInteger;
+import io.millrace.raft.RaftFixtures;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -30,21 +28,21 @@ class ReplicaShardingTest {
     }
 
     @Test
-    void directMessagesStartAReplicaAgainAfterItHasStopped() {
+    void eachRunStartsOnceEvenIfItsPredecessorHasOnlyJustStopped() {
         Cluster cluster = Cluster.get(kit.system());
         cluster.manager().tell(Join.create(cluster.selfMember().address()));
-        AtomicInteger starts = new AtomicInteger();
-        // The first instance stops while it starts, and the others at their first message.
-        var sharding = new ReplicaSharding(
-                kit.system(),
-                1,
-                id -> Optional.of(Behaviors.<ReplicaMessage>setup(context -> starts.incrementAndGet() == 1
-                        ? Behaviors.stopped()
-                        : Behaviors.receiveMessage(any -> Behaviors.stopped()))));
+        var sharding = new ReplicaSharding(kit.system(), 1);
+        sharding.whenRunning().join();
+        TestProbe<Integer> starts = kit.createTestProbe();
 
-        Await.until(
-                "the third start",
-                () -> sharding.sendDirectly(new ReplicaId("orders", 7, 0, 1), ReplicaMessage.Open.INSTANCE)
-                        && starts.get() >= 3);
+        for (int run = 0; run < 100; run++) {
+            int number = run;
+            sharding.start(new ReplicaId("orders", 7, 0, 1), Behaviors.setup(context -> {
+                starts.getRef().tell(number);
+                return Behaviors.stopped();
+            }));
+            sharding.repeatPendingStarts();
+            starts.expectMessage(RaftFixtures.TIMEOUT, number);
+        }
     }
 }

@@ -8,7 +8,6 @@ import akka.persistence.testkit.javadsl.PersistenceTestKit;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionSettings;
-import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.RaftFixtures;
 import io.millrace.raft.runtime.PersistedHardState;
 import io.millrace.testing.Await;
@@ -80,8 +79,7 @@ class LostJournalTest {
         run((kit, group) -> {
             group.produce(group.awaitLeader(0).leaderRef().orElseThrow(), "a");
             reassign(kit, group, 7, 2);
-            group.replica(1).tell(ReplicaMessage.Delete.INSTANCE);
-            kit.createTestProbe().expectTerminated(group.replica(1), RaftFixtures.TIMEOUT);
+            group.delete(1);
             group.addedReplicas = 1;
             reassign(kit, group, 8, 1);
         });

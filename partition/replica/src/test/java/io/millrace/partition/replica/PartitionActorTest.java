@@ -19,7 +19,6 @@ import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.RaftFixtures;
-import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.message.Message;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.NodeId;
@@ -301,42 +300,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void deletingAReplicaRemovesItsFiles() {
-        try (ReplicaGroup group = group(1)) {
-            LeaderObserved leader = group.awaitLeader(0);
-            group.produce(ref(leader), "a");
-            Path files = directory.resolve("broker-1").resolve(group.id(1).group());
-            assertThat(files).isDirectory();
-            group.replica(1).tell(ReplicaMessage.Delete.INSTANCE);
-            kit.createTestProbe().expectTerminated(group.replica(1), RaftFixtures.TIMEOUT);
-            assertThat(Files.exists(files)).isFalse();
-        }
-    }
-
-    /** Otherwise, deleting a topic to free disk space would leave much of its data behind. */
-    @Test
-    void deletingAFailedReplicaRemovesItsFilesAndQuarantinedCopy() throws IOException {
-        long topicId = lastTopicId + 1;
-        Path root = directory.resolve("broker-1");
-        Path files = root.resolve(new ReplicaId("orders", topicId, 0, 1).group());
-        Path quarantined = root.resolve(files.getFileName() + Disk.QUARANTINE_SUFFIX);
-        Files.createDirectories(quarantined);
-        Files.writeString(quarantined.resolve("00000000000000000001.log"), "damaged");
-        Files.createDirectories(files.resolve("00000000000000000001.log")); // cannot be opened
-        try (ReplicaGroup group = group(1)) {
-            group.observer().expectMessageClass(LeaderObserved.class, RaftFixtures.TIMEOUT);
-            assertHasFailed(group, 1, "cannot open the log");
-            Files.delete(files.resolve("00000000000000000001.log"));
-            Files.writeString(files.resolve("00000000000000000001.log"), "whatever");
-            group.replica(1).tell(ReplicaMessage.Delete.INSTANCE);
-            kit.createTestProbe().expectTerminated(group.replica(1), RaftFixtures.TIMEOUT);
-            assertThat(files).doesNotExist();
-            assertThat(quarantined).doesNotExist();
-        }
-    }
-
-    @Test
-    void deletedReplicaRespondsToPendingRequests() {
+    void stoppedReplicaRespondsToPendingRequests() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
             int broker = leader.replica().brokerId();
@@ -344,7 +308,7 @@ class PartitionActorTest {
             ref(leader).tell(new PartitionCommand.Fetch(1, 0, 1_000, 1, 60_000, probe.getRef()));
             group.isolate(broker); // the next proposal stays in flight
             ref(leader).tell(new PartitionCommand.Produce(2, RaftFixtures.batch("a"), 1, probe.getRef()));
-            group.replica(broker).tell(ReplicaMessage.Delete.INSTANCE);
+            group.replica(broker).tell(ReplicaMessage.Stop.INSTANCE);
             assertThat(List.of(
                             probe.receiveMessage(RaftFixtures.TIMEOUT).requestId(),
                             probe.receiveMessage(RaftFixtures.TIMEOUT).requestId()))
@@ -354,7 +318,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void replicaThatCannotOpenItsLogReportsTheCauseAndCanBeDeleted() throws IOException {
+    void replicaThatCannotOpenItsLogReportsTheCauseAndCanBeStopped() throws IOException {
         long topicId = lastTopicId + 1;
         Path files = directory.resolve("broker-1").resolve(new ReplicaId("orders", topicId, 0, 1).group());
         Files.createDirectories(files.getParent());
@@ -365,7 +329,7 @@ class PartitionActorTest {
                             .leaderRef())
                     .isEmpty();
             assertHasFailed(group, 1, "cannot open the log");
-            group.replica(1).tell(ReplicaMessage.Delete.INSTANCE);
+            group.replica(1).tell(ReplicaMessage.Stop.INSTANCE);
             kit.createTestProbe().expectTerminated(group.replica(1), RaftFixtures.TIMEOUT);
         }
     }

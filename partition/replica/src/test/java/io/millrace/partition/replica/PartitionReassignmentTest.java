@@ -11,7 +11,6 @@ import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionReply.Produced;
 import io.millrace.partition.replica.api.PartitionSettings;
-import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.RaftFixtures;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
@@ -139,7 +138,7 @@ class PartitionReassignmentTest {
             assertThat(done.index()).isEqualTo(7);
             assertThat(done.replica().brokerId()).isBetween(4, 6);
             for (int broker = 1; broker <= 3; broker++) {
-                group.replica(broker).tell(ReplicaMessage.Delete.INSTANCE);
+                group.delete(broker);
             }
             assertThat(group.readAll(ref(last))).containsExactly("a", "b", "c");
             assertThat(((Produced) group.produce(ref(last), "d")).baseOffset()).isEqualTo(3);
@@ -163,9 +162,7 @@ class PartitionReassignmentTest {
             group.produce(ref(group.awaitLeader(0)), "a");
             group.reassign(7, Set.of(1, 2), reassigned.getRef());
             assertThat(awaitReassigned().index()).isEqualTo(7);
-            TestProbe<Object> watcher = kit.createTestProbe();
-            group.replica(3).tell(ReplicaMessage.Delete.INSTANCE);
-            watcher.expectTerminated(group.replica(3), RaftFixtures.TIMEOUT);
+            group.delete(3);
 
             group.start(3);
             group.reassign(8, Set.of(1, 2, 3), reassigned.getRef());

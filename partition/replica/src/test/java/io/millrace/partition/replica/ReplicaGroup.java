@@ -9,7 +9,9 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
 import io.millrace.partition.hosting.PassivationCheck;
+import io.millrace.partition.hosting.PassivationRequest;
 import io.millrace.partition.hosting.ReplicaContext;
+import io.millrace.partition.hosting.ReplicaFailure;
 import io.millrace.partition.hosting.ReplicaOwner;
 import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.partition.metrics.LedPartitions;
@@ -43,27 +45,31 @@ import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.log.table.ReplicaTable;
+import io.millrace.raft.model.IdleState;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.model.RaftSettings;
-import io.millrace.raft.passivation.IdleState;
 import io.millrace.raft.runtime.ElectionLimiter;
 import io.millrace.raft.runtime.RaftCommand;
 import io.millrace.raft.runtime.ReassignmentThrottle;
 import io.millrace.raft.transport.PeerTransport;
 import io.millrace.testing.Await;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 
@@ -257,27 +263,29 @@ public final class ReplicaGroup implements AutoCloseable {
                 wallClockMillis::get);
         running.put(
                 broker,
-                kit.spawn(PartitionActor.create(
-                        () -> new ReplicaSpec(
-                                id(broker),
-                                brokers,
-                                brokers.contains(broker),
-                                (int) brokers.stream()
-                                                .filter(other -> other != broker)
-                                                .count()
-                                        + addedReplicas,
-                                flush,
-                                retention,
-                                minInSync,
-                                dedup,
-                                compaction,
-                                segments,
-                                tiering.apply(id(broker)),
-                                OffsetGaps.NONE),
-                        () -> settings,
-                        () -> clusterRoles.getOrDefault(broker, ClusterRole.INITIAL),
-                        context,
-                        new Owner())));
+                kit.spawn(RestartingHost.create(
+                        context.disk(),
+                        onFailed -> PartitionActor.create(
+                                () -> new ReplicaSpec(
+                                        id(broker),
+                                        brokers,
+                                        brokers.contains(broker),
+                                        (int) brokers.stream()
+                                                        .filter(other -> other != broker)
+                                                        .count()
+                                                + addedReplicas,
+                                        flush,
+                                        retention,
+                                        minInSync,
+                                        dedup,
+                                        compaction,
+                                        segments,
+                                        tiering.apply(id(broker)),
+                                        OffsetGaps.NONE),
+                                () -> settings,
+                                () -> clusterRoles.getOrDefault(broker, ClusterRole.INITIAL),
+                                context,
+                                new Owner(broker, onFailed)))));
     }
 
     /** Sends a reassignment to all running replicas. */
@@ -288,6 +296,15 @@ public final class ReplicaGroup implements AutoCloseable {
     public void stop(int broker) {
         ActorRef<ReplicaMessage> stopped = Objects.requireNonNull(running.remove(broker));
         kit.stop(stopped, TIMEOUT);
+    }
+
+    void delete(int broker) {
+        stop(broker);
+        try {
+            disks.apply(broker).delete(id(broker));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     /** Isolates a broker from all others in both directions. */
@@ -313,7 +330,7 @@ public final class ReplicaGroup implements AutoCloseable {
         return Objects.requireNonNull(running.get(broker));
     }
 
-    /** Returns the Raft actor of the first replica instance that the supervisor started. */
+    /** Returns the Raft actor of the replica's first run. */
     public ActorRef<RaftCommand> raft(int broker) {
         String path = replica(broker)
                 .path()
@@ -433,7 +450,10 @@ public final class ReplicaGroup implements AutoCloseable {
     /** Lets a group's only replica finish the cleanup that is due, and waits until it has passivated. */
     ReplicaSummary passivate(CompactionCheck cleanup) {
         Await.until("the replica has passivated", () -> {
-            tellAll(new PassivationCheck(cleanup, 0, idleAt.getAndSet(Optional.empty())));
+            var check = new PassivationCheck(cleanup, false, Set.of());
+            tellAll(idleAt.getAndSet(Optional.empty())
+                    .<ReplicaMessage>map(at -> new PassivationRequest(check, at))
+                    .orElse(check));
             return !summaries.isEmpty();
         });
         close();
@@ -441,19 +461,49 @@ public final class ReplicaGroup implements AutoCloseable {
     }
 
     private final class Owner implements ReplicaOwner {
+        private final int broker;
+        private final Consumer<ReplicaFailure> onFailed;
+
+        Owner(int broker, Consumer<ReplicaFailure> onFailed) {
+            this.broker = broker;
+            this.onFailed = onFailed;
+        }
+
+        @Override
+        public FirstCampaign firstCampaign() {
+            return broker == brokers.get(0) ? FirstCampaign.AT_ONCE : FirstCampaign.AFTER_ELECTION_TIMEOUT;
+        }
+
         @Override
         public void onLeaderObserved(LeaderObserved observed) {
             observer.getRef().tell(observed);
         }
 
         @Override
-        public void onChecked(PassivationCheck check, Optional<IdleState> idle) {
-            idleAt.set(idle.map(IdleState::last));
+        public void onUsed() {}
+
+        @Override
+        public void onIdle(IdleState state) {
+            idleAt.set(Optional.of(state.last()));
         }
 
         @Override
-        public void onStopped(Optional<ReplicaSummary> summary) {
-            summary.ifPresent(summaries::add);
+        public void onPassivationRefused() {}
+
+        @Override
+        public void onPassivated(ReplicaSummary summary) {
+            summaries.add(ReplicaSummary.fromBytes(summary.toBytes()).orElseThrow());
+        }
+
+        @Override
+        public void onReturned(PartitionCommand command) {
+            var request = (PartitionCommand.Request) command;
+            request.replyTo().tell(new PartitionReply.NotLeader(request.requestId(), OptionalInt.empty()));
+        }
+
+        @Override
+        public void onFailed(ReplicaFailure failure) {
+            onFailed.accept(failure);
         }
     }
 

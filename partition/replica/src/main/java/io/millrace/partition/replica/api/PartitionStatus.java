@@ -110,8 +110,8 @@ public record PartitionStatus(
                 end,
                 end,
                 summary.sizeBytes(),
-                end,
-                0,
+                summary.lastStableOffset(),
+                summary.openTransactions(),
                 ProposalCounters.NONE,
                 peers,
                 null);

@@ -1,0 +1,133 @@
+package io.millrace.node.lifecycle;
+
+import io.millrace.partition.routing.ReplicaId;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+
+/**
+ * The order in which replicas get slots. Pure. Its size is bounded by the number of replicas.
+ *
+ * <p>Replicas get slots strictly in the order of the queue, and none is refused. A replica that joins a group which runs
+ * elsewhere enters the queue at once, because the other broker has paced that start. The starts that this broker
+ * initiates enter only a few at a time, so a join never waits behind thousands of them.
+ *
+ * <p>An initiated start is in progress until its replica knows a leader. Such starts may take at most half of the slots.
+ * Otherwise each broker could fill up with its own groups, which would all wait for their members on the other brokers.
+ */
+final class AdmissionQueue {
+    /** The newest topics come first, because their creators may be waiting. All brokers open replicas in this order. */
+    private static final Comparator<ReplicaId> NEWEST_FIRST = Comparator.comparingLong((ReplicaId id) -> -id.topicId())
+            .thenComparingInt(ReplicaId::partition)
+            .thenComparing(ReplicaId::topic);
+
+    /** The starts with one reason. */
+    private record Lane(StartReason reason, Set<ReplicaId> requested, Set<ReplicaId> inProgress) {}
+
+    /** The lane that was served last is at the end, so that no reason starves another. */
+    private final List<Lane> lanes = new ArrayList<>();
+
+    /** The replicas that wait only for a slot, each with the time at which it entered. */
+    private final Map<ReplicaId, Long> queue = new LinkedHashMap<>();
+
+    AdmissionQueue() {
+        for (StartReason reason : StartReason.values()) {
+            Set<ReplicaId> requested = reason == StartReason.OPEN ? new TreeSet<>(NEWEST_FIRST) : new LinkedHashSet<>();
+            lanes.add(new Lane(reason, requested, new HashSet<>()));
+        }
+    }
+
+    /** Requests a start. A repeated request keeps its position. */
+    void request(ReplicaId id, StartReason reason) {
+        if (!isInitiated(id)) {
+            laneOf(reason).requested().add(id);
+        }
+    }
+
+    /** Withdraws a request, unless its start is already in progress. */
+    void withdraw(ReplicaId id, StartReason reason) {
+        laneOf(reason).requested().remove(id);
+    }
+
+    void requestJoin(ReplicaId id, long nowMillis) {
+        queue.putIfAbsent(id, nowMillis);
+    }
+
+    /** Withdraws a join, because the group has stopped on the other brokers. */
+    void withdrawJoin(ReplicaId id) {
+        if (isQueued(id) && !isInitiated(id)) {
+            queue.remove(id);
+        }
+    }
+
+    /** Moves as many requested starts into the queue as may be in progress. */
+    void fill(int slots, long nowMillis) {
+        int inProgress =
+                lanes.stream().mapToInt(lane -> lane.inProgress().size()).sum();
+        for (; inProgress < Math.max(1, slots / 2); inProgress++) {
+            Lane lane = lanes.stream()
+                    .filter(it -> !it.requested().isEmpty() && it.inProgress().size() < it.reason().concurrentMax)
+                    .findFirst()
+                    .orElse(null);
+            if (lane == null) {
+                return;
+            }
+            ReplicaId id = lane.requested().iterator().next();
+            removeRequests(id);
+            lane.inProgress().add(id);
+            queue.putIfAbsent(id, nowMillis);
+            lanes.remove(lane);
+            lanes.add(lane);
+        }
+    }
+
+    /** Removes the replica that gets the next slot. The queue must not be empty. */
+    ReplicaId next() {
+        ReplicaId id = queue.keySet().iterator().next();
+        queue.remove(id);
+        removeRequests(id);
+        return id;
+    }
+
+    /** Forgets a replica whose start has ended, or that is being deleted. */
+    void remove(ReplicaId id) {
+        queue.remove(id);
+        removeRequests(id);
+        lanes.forEach(lane -> lane.inProgress().remove(id));
+    }
+
+    /** Returns whether the replica waits only for a slot. */
+    boolean isQueued(ReplicaId id) {
+        return queue.containsKey(id);
+    }
+
+    int size() {
+        return queue.size();
+    }
+
+    /** Returns how many replicas have been in the queue since this time or longer. */
+    int countQueuedSince(long millis) {
+        return (int) queue.values().stream().takeWhile(since -> since <= millis).count();
+    }
+
+    private boolean isInitiated(ReplicaId id) {
+        return lanes.stream().anyMatch(lane -> lane.inProgress().contains(id));
+    }
+
+    private void removeRequests(ReplicaId id) {
+        lanes.forEach(lane -> lane.requested().remove(id));
+    }
+
+    private Lane laneOf(StartReason reason) {
+        return lanes.stream()
+                .filter(lane -> lane.reason() == reason)
+                .findFirst()
+                .orElseThrow();
+    }
+}

@@ -1,0 +1,125 @@
+package io.millrace.node.lifecycle;
+
+import io.millrace.partition.routing.ReplicaId;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
+
+/**
+ * The state machine that decides which of a broker's replicas run. It has no thread, clock, disk or network, so the
+ * simulator runs the same code as a broker. Not thread-safe.
+ *
+ * <p>Invariants:
+ *
+ * <ul>
+ *   <li>A replica has at most one run at a time, and its files are deleted only while it has none.
+ *   <li>A replica starts only if a slot is free. Internal replicas need none.
+ *   <li>Every replica that has a slot can be stopped without the agreement of any other broker.
+ *   <li>A replica is no longer reported as passive when it starts.
+ * </ul>
+ */
+final class LifecycleCore {
+    /** The values that change too often for events. Reading them has no side effects. */
+    interface Probes {
+        /** Returns when a running replica last reported a use, or a time before its start. */
+        long lastUseMillis(ReplicaId id);
+
+        /** Returns the broker to which this broker routes the partition's requests. */
+        OptionalInt leaderOf(ReplicaId id);
+    }
+
+    private final LifecycleContext context;
+    private final Map<ReplicaId, ReplicaLifecycle> replicas;
+
+    /** @param heldBytesMax the limit on the size of all requests that wait for their replicas */
+    LifecycleCore(BrokerConditions conditions, long heldBytesMax, Probes probes) {
+        this.context = new LifecycleContext(conditions, heldBytesMax, probes);
+        this.replicas = context.replicas;
+    }
+
+    /**
+     * Handles one event.
+     *
+     * @param nowMillis the time on a monotonic clock
+     * @throws IllegalStateException if the event is impossible in the replica's state
+     */
+    List<LifecycleEffect> step(long nowMillis, LifecycleEvent event) {
+        context.nowMillis = nowMillis;
+        handle(event);
+        admit();
+        context.exchange.sendChanges();
+        List<LifecycleEffect> effects = List.copyOf(context.effects);
+        context.effects.clear();
+        return effects;
+    }
+
+    /** Returns when the caller must pass {@link LifecycleEvent.TimePassed}, or {@code Long.MAX_VALUE}. */
+    long deadlineMillis() {
+        boolean waitsForEviction = context.slots.isShort(context.conditions.slots(), context.queue.size());
+        return Math.min(
+                context.timers.nextDeadlineMillis(),
+                waitsForEviction ? context.nowMillis + LifecycleContext.POLL_MILLIS : Long.MAX_VALUE);
+    }
+
+    int takenSlots() {
+        return context.slots.taken();
+    }
+
+    private void handle(LifecycleEvent event) {
+        if (event instanceof LifecycleEvent.ForReplica forReplica) {
+            onReplicaEvent(forReplica);
+        } else if (event instanceof LifecycleEvent.TimePassed) {
+            context.timers.runExpired(context.nowMillis);
+        } else if (event instanceof LifecycleEvent.ReportsReceived received) {
+            context.exchange.onReports(received.broker(), received.batch());
+        } else if (event instanceof LifecycleEvent.AssignmentsChanged changed) {
+            changed.removed().forEach(id -> findOrAdd(id).onRemoved());
+            changed.assigned().forEach(assigned -> findOrAdd(assigned.id()).onAssigned(assigned));
+        } else if (event instanceof LifecycleEvent.BrokerConnected connected) {
+            context.exchange.onConnected(connected.broker());
+        } else if (event instanceof LifecycleEvent.BrokerLost lost) {
+            context.exchange.onLost(lost.broker());
+        } else if (event instanceof LifecycleEvent.ConditionsChanged changed) {
+            context.conditions = changed.conditions();
+            replicas.values().forEach(ReplicaLifecycle::advance);
+        } else if (event instanceof LifecycleEvent.CleanupTime time) {
+            context.clusterMillis = time.clusterMillis();
+            replicas.values().stream().filter(ReplicaLifecycle::isCleanupDue).forEach(ReplicaLifecycle::advance);
+        } else {
+            throw new IllegalStateException("Unhandled event: " + event);
+        }
+    }
+
+    private ReplicaLifecycle findOrAdd(ReplicaId id) {
+        return replicas.computeIfAbsent(id, any -> new ReplicaLifecycle(id, context));
+    }
+
+    private void onReplicaEvent(LifecycleEvent.ForReplica event) {
+        ReplicaLifecycle replica = replicas.get(event.id());
+        if (replica != null) {
+            replica.on(event);
+        } else if (event instanceof LifecycleEvent.MessageArrived arrived) {
+            new RequestGate(event.id(), context, new GroupReports(event.id().brokerId(), context))
+                    .onMessage(arrived.message());
+        }
+    }
+
+    private void admit() {
+        if (!context.conditions.mayStart()) {
+            return;
+        }
+        int limit = context.conditions.slots();
+        AdmissionQueue queue = context.queue;
+        queue.fill(limit, context.nowMillis);
+        while (queue.size() > 0 && context.slots.taken() < limit) {
+            Objects.requireNonNull(replicas.get(queue.next())).start();
+        }
+        Optional<ReplicaLifecycle> evicted;
+        do {
+            evicted = context.slots.nextToEvict(limit, queue, context.nowMillis);
+            evicted.ifPresent(ReplicaLifecycle::evict);
+        } while (evicted.isPresent());
+    }
+}

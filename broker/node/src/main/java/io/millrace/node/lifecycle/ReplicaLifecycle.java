@@ -1,0 +1,579 @@
+package io.millrace.node.lifecycle;
+
+import io.millrace.common.pacing.Backoff;
+import io.millrace.node.lifecycle.LifecycleState.Absent;
+import io.millrace.node.lifecycle.LifecycleState.Closed;
+import io.millrace.node.lifecycle.LifecycleState.Deleting;
+import io.millrace.node.lifecycle.LifecycleState.Draining;
+import io.millrace.node.lifecycle.LifecycleState.Failed;
+import io.millrace.node.lifecycle.LifecycleState.Idle;
+import io.millrace.node.lifecycle.LifecycleState.Passivating;
+import io.millrace.node.lifecycle.LifecycleState.Passive;
+import io.millrace.node.lifecycle.LifecycleState.Running;
+import io.millrace.node.lifecycle.LifecycleState.Starting;
+import io.millrace.node.lifecycle.LifecycleState.Stopping;
+import io.millrace.node.lifecycle.LifecycleState.Waking;
+import io.millrace.node.lifecycle.LifecycleState.WithActor;
+import io.millrace.partition.hosting.ReplicaFailure;
+import io.millrace.partition.hosting.ReplicaOwner;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.ReplicaSummary;
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.raft.message.Message;
+import io.millrace.raft.model.IdleState;
+import io.millrace.raft.model.LogPosition;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The lifecycle of one local replica, as a part of the {@link LifecycleCore}. Each event records what has happened, and
+ * {@link #advance} then takes the decisions of the current {@link LifecycleState}.
+ *
+ * <p>For Raft, every stop is a shutdown, and every start is a restart that is followed by an ordinary election. Both are
+ * therefore safe at any time. A group passivates in three steps, so that no member takes a stop for a failure:
+ *
+ * <ol>
+ *   <li>The leader reports that it is idle, with the end of its log.
+ *   <li>Each follower whose log ends there stops, and reports that it is passive.
+ *   <li>The leader stops when no follower runs.
+ * </ol>
+ */
+final class ReplicaLifecycle {
+    /** A replica that finds no leader within this time is no longer advertised, and can be evicted. */
+    private static final long WAKE_MILLIS = 5_000;
+
+    /** How long a group may take to passivate. An idle leader then runs on, and an evicted replica stops alone. */
+    private static final long PASSIVATION_MILLIS = 2_000;
+
+    /** The shortest interval between the checks of a running replica. */
+    private static final long CHECK_MILLIS = 250;
+
+    private static final Assignment UNASSIGNED =
+            new Assignment(Assignment.Kind.ORDINARY, List.of(), false, 0, Optional.empty());
+
+    final ReplicaId id;
+    private final LifecycleContext context;
+    private final GroupReports group;
+    private final RequestGate gate;
+    private LifecycleState state = new Absent();
+    private Assignment assignment = UNASSIGNED;
+    private boolean removed;
+    private TimerQueue.@Nullable Timer timer;
+
+    /** The damage that was found while the replica was passive. */
+    private LifecycleEvent.@Nullable DamageFound damage;
+
+    // The backoff of the starts that no client and no peer has asked for. It grows while they do not help.
+    private Duration retryDelay = Duration.ZERO;
+    private long retryAtMillis;
+
+    // The current run, or the last one.
+    private OptionalInt leader = OptionalInt.empty();
+    private long turnStartMillis;
+    private long nextCheckMillis;
+    private boolean startedForCleanup;
+
+    ReplicaLifecycle(ReplicaId id, LifecycleContext context) {
+        this.id = id;
+        this.context = context;
+        this.group = new GroupReports(id.brokerId(), context);
+        this.gate = new RequestGate(id, context, group);
+        this.retryAtMillis = context.nowMillis;
+    }
+
+    // Events
+
+    void onAssigned(LifecycleEvent.Assigned event) {
+        if (event.reconfigure()) {
+            gate.onMessage(PartitionControl.Reconfigure.INSTANCE);
+        }
+        Assignment before = assignment;
+        if (event.assignment().equals(before) && !removed) {
+            return;
+        }
+        assignment = event.assignment();
+        removed = false;
+        group.setBrokers(assignment.brokers());
+        context.exchange.report(id, group.brokers());
+        if (state instanceof Absent) {
+            retryAtMillis = context.nowMillis + event.delayMillis();
+            transitionTo(event.stored().<LifecycleState>map(Passive::new).orElse(new Closed(StartReason.OPEN)));
+        } else if (!assignment.reassignment().equals(before.reassignment())) {
+            assignment.reassignment().ifPresent(gate::onMessage);
+        }
+        advance();
+    }
+
+    void onRemoved() {
+        removed = true;
+        advance();
+    }
+
+    /** See {@link GroupReports#onReport}. */
+    void onReport(int broker, MemberReport report, long round) {
+        if (group.onReport(broker, report, round)) {
+            nextCheckMillis = context.nowMillis;
+            if (report.kind() == MemberReport.Kind.ACTIVE) {
+                join(); // Its first Raft message would come later, after it has opened its log.
+            } else if (!group.has(MemberReport.Kind.ACTIVE)) {
+                context.queue.withdrawJoin(id);
+            }
+        }
+        advance();
+    }
+
+    void on(LifecycleEvent.ForReplica event) {
+        if (event instanceof LifecycleEvent.MessageArrived arrived) {
+            onMessage(arrived.message());
+            return;
+        } else if (event instanceof LifecycleEvent.RaftMessageArrived arrived) {
+            onRaftMessage(arrived.message());
+            return;
+        } else if (event instanceof LifecycleEvent.Started) {
+            onStarted();
+        } else if (event instanceof LifecycleEvent.LeaderChanged changed) {
+            onLeaderChanged(changed.observed());
+        } else if (event instanceof LifecycleEvent.FoundIdle idle) {
+            onFoundIdle(idle.state());
+        } else if (event instanceof LifecycleEvent.PassivationRefused) {
+            onPassivationRefused();
+        } else if (event instanceof LifecycleEvent.RunFailed failed) {
+            stop(Optional.of(failed.failure()));
+        } else if (event instanceof LifecycleEvent.Stopped stopped) {
+            onStopped(stopped.summary());
+        } else if (event instanceof LifecycleEvent.DamageFound found) {
+            damage = state.equals(new Passive(found.summary())) ? found : damage;
+        } else if (event instanceof LifecycleEvent.FilesDeleted && removed) {
+            transitionTo(new Absent());
+            context.replicas.remove(id);
+            return;
+        } else if (event instanceof LifecycleEvent.FilesDeleted) {
+            transitionTo(new Closed(StartReason.OPEN)); // It was reassigned to this broker again.
+        } else {
+            throw new IllegalStateException("Unhandled event: " + event);
+        }
+        advance();
+    }
+
+    private void onMessage(ReplicaMessage message) {
+        if (!(message instanceof ReplicaMessage.Open)) {
+            gate.onMessage(message);
+            return;
+        }
+        // A client has found no leader. A passive replica does not wake for that if it only waits for reports.
+        boolean isNeeded = state instanceof Passive passive
+                ? group.needsRepair(passive.stored().raft())
+                        && !group.isInEqualMajority(passive.stored().raft())
+                : state instanceof Closed;
+        if (isNeeded && canElect() && needsSlot()) {
+            context.queue.request(id, StartReason.CLIENT);
+        }
+    }
+
+    /** An idle leader may still send heartbeats, and they can arrive after it has stopped. Those start nothing. */
+    private void onRaftMessage(Message message) {
+        if (!group.isResting(message.from().value())) {
+            join();
+        }
+        // Raft repeats all messages, but a candidate would first wait for a timeout.
+        if (message instanceof Message.PreVoteRequest) {
+            gate.onMessage(new ReplicaMessage.PeerMessage(message));
+        }
+    }
+
+    private void onStarted() {
+        transitionTo(new Waking(state.summary(), context.nowMillis + WAKE_MILLIS));
+        forward(PartitionControl.Reconfigure.INSTANCE); // The settings may have changed since the actor read them.
+        assignment.reassignment().ifPresent(this::forward);
+        if (damage != null) {
+            damage.corruption().map(PartitionControl.ReportCorruption::new).ifPresent(this::forward);
+            damage = null;
+        }
+    }
+
+    private void onLeaderChanged(LeaderObserved observed) {
+        leader = observed.leader();
+        boolean serves = observed.leaderRef().isPresent();
+        boolean endsElection = serves || (leader.isPresent() && !isLeader());
+        if (state instanceof Stopping || (state.summary().isPresent() && !endsElection)) {
+            return; // Clients need not know of the election that ends a wake-up.
+        }
+        gate.publish(observed);
+        if (state instanceof Waking && endsElection) {
+            beginTurn();
+        } else if (state instanceof Idle && !serves) {
+            transitionTo(new Running(context.nowMillis));
+        } else if (state instanceof Draining draining && !serves) {
+            transitionTo(new Draining(Optional.empty(), draining.deadlineMillis()));
+        }
+    }
+
+    /** The result may be out of date. That is harmless, because the replica checks again before it passivates. */
+    private void onFoundIdle(IdleState log) {
+        if (state instanceof Draining && !assignment.allows(log)) {
+            stop(Optional.empty());
+        } else if (state instanceof Draining draining) {
+            transitionTo(new Draining(Optional.of(log), draining.deadlineMillis()));
+        } else if (state instanceof Running
+                && isLeader()
+                && assignment.allows(log)
+                && context.nowMillis >= idleAtMillis()
+                && context.slots.allowsLeaving()) {
+            transitionTo(new Idle(log, context.nowMillis));
+        }
+    }
+
+    private void onPassivationRefused() {
+        if (!(state instanceof Passivating passivating)) {
+            return; // The replica has failed or was removed in the meantime.
+        } else if (passivating.previous() instanceof Draining draining) {
+            transitionTo(new Draining(Optional.empty(), draining.deadlineMillis()));
+        } else if (passivating.previous() instanceof Idle) {
+            transitionTo(new Running(context.nowMillis));
+        } else if (canAppend()) {
+            transitionTo(passivating.previous());
+        } else {
+            stop(Optional.empty()); // This follower cannot catch up, and must not keep its leader running.
+        }
+    }
+
+    private void onStopped(Optional<ReplicaSummary> summary) {
+        boolean ranLong = context.nowMillis - turnStartMillis
+                > 2 * Backoff.REPLICA_RESTART.delayMax().toMillis();
+        retryDelay = Backoff.REPLICA_RESTART.after(ranLong ? Duration.ZERO : retryDelay);
+        retryAtMillis = context.nowMillis + retryDelay.toMillis();
+        if (state instanceof Passivating && summary.isPresent()) {
+            transitionTo(new Passive(summary.get()));
+            return;
+        }
+        gate.withdrawClaim();
+        ReplicaFailure failure = state instanceof Stopping
+                ? state.failure().orElse(null)
+                : new ReplicaFailure(
+                        ReplicaFailure.Kind.TRANSIENT, "it has stopped unexpectedly; see the broker's log");
+        if (failure == null) {
+            transitionTo(new Closed(StartReason.MAINTENANCE));
+        } else if (failure.kind() == ReplicaFailure.Kind.NEEDS_RESTART) {
+            retryAtMillis = context.nowMillis;
+            transitionTo(new Closed(StartReason.OPEN));
+        } else {
+            transitionTo(new Failed(failure));
+        }
+    }
+
+    // The decisions of the core
+
+    /** Starts the replica, which has been given a slot or needs none. */
+    void start() {
+        leader = OptionalInt.empty();
+        turnStartMillis = context.nowMillis;
+        nextCheckMillis = context.nowMillis;
+        startedForCleanup = isCleanupDue() || !canAppend();
+        transitionTo(new Starting(state.summary()));
+        gate.update(state);
+        context.effects.add(new LifecycleEffect.Start(id, firstCampaign()));
+    }
+
+    /** Makes a running replica give up its slot. */
+    void evict() {
+        nextCheckMillis = context.nowMillis;
+        transitionTo(new Draining(Optional.empty(), context.nowMillis + PASSIVATION_MILLIS));
+        advance();
+    }
+
+    // The decisions of each state
+
+    /** Takes all decisions that are due, and sets the timer for the next one. It may be called at any time. */
+    void advance() {
+        LifecycleState before;
+        do {
+            before = state;
+            context.timers.cancel(timer);
+            timer = null;
+            decide();
+        } while (!state.equals(before));
+        gate.update(state);
+    }
+
+    private void decide() {
+        if (removed) {
+            whenRemoved();
+        } else if (state instanceof Passive passive) {
+            whenPassive(passive.stored());
+        } else if (state instanceof Closed closed) {
+            whenClosed(closed.reason());
+        } else if (state instanceof Waking waking) {
+            whenWaking(waking);
+        } else if (state instanceof Running && assignment.mayPassivate()) {
+            whenRunning();
+        } else if (state instanceof Idle idle) {
+            whenIdle(idle);
+        } else if (state instanceof Draining draining) {
+            whenDraining(draining);
+        } else if (state instanceof Failed failed) {
+            whenFailed(failed.cause());
+        }
+    }
+
+    private void whenRemoved() {
+        gate.withdrawClaim();
+        if (state instanceof WithActor && !(state instanceof Stopping)) {
+            stop(Optional.empty());
+        } else if (!state.takesSlot() && !(state instanceof Deleting)) {
+            transitionTo(new Deleting());
+            context.effects.add(new LifecycleEffect.DeleteFiles(id));
+        }
+    }
+
+    private void whenPassive(ReplicaSummary summary) {
+        IdleState log = summary.raft();
+        if (log.leader() == id.brokerId() && group.has(MemberReport.Kind.ACTIVE)) {
+            join(); // A quiesced follower sends nothing, because it believes that this replica still leads.
+        }
+        if (group.isAdvertised(log)) {
+            gate.advertise(summary);
+        } else if (!gate.isAdvertised() || !context.queue.isQueued(id)) {
+            gate.withdrawClaim(); // A replica that is about to start keeps it, because it will probably be elected.
+        }
+        if (!assignment.allows(log) && canElect()) {
+            context.queue.request(id, StartReason.OPEN);
+        }
+        boolean hasWork = isCleanupDue() || group.needsRepair(log);
+        requestMaintenanceIf(damage != null || (hasWork && canElect()));
+        if (!hasWork && !group.hasUnequalPeer(log)) {
+            retryDelay = Duration.ZERO;
+            retryAtMillis = context.nowMillis;
+        }
+    }
+
+    private void whenClosed(StartReason reason) {
+        if (!needsSlot()) {
+            if (context.conditions.mayStart()) {
+                start();
+            }
+        } else if (reason == StartReason.MAINTENANCE) {
+            requestMaintenanceIf(canElect() && (canAppend() || !group.hasEqualMajorityOfPeers()));
+        } else if (isDue(retryAtMillis)) {
+            context.queue.request(id, reason);
+        }
+    }
+
+    private void whenWaking(Waking waking) {
+        if (!canElect() || isDue(waking.deadlineMillis())) {
+            gate.withdrawClaim();
+            beginTurn();
+        }
+    }
+
+    private void whenRunning() {
+        GroupReports.Peer idleLeader = isLeader() ? null : group.idleLeader().orElse(null);
+        if (idleLeader != null) {
+            boolean urgent = !canAppend()
+                    || context.exchange.statusOf(idleLeader.broker()).crowded();
+            if ((urgent || isDue(idleAtMillis())) && isCheckDue(LifecycleContext.POLL_MILLIS)) {
+                passivate(idleLeader.report().last(), urgent);
+            }
+        } else if ((startedForCleanup && !hasHadItsTurn()) || (isLeader() && isDue(idleAtMillis()))) {
+            // Each check starts the next step of a cleanup. The checks become rarer while the replica fails them.
+            long overdueMillis = Math.min(
+                    context.nowMillis - idleAtMillis(),
+                    Backoff.REPLICA_RESTART.delayMax().toMillis());
+            if (isCheckDue(Math.max(CHECK_MILLIS, context.slots.allowsLeaving() ? overdueMillis / 4 : 0))) {
+                context.effects.add(new LifecycleEffect.Check(id, false, group.absentBrokers(), Optional.empty()));
+            }
+        }
+    }
+
+    private void whenIdle(Idle idle) {
+        if (context.probes.lastUseMillis(id) >= idle.sinceMillis() || !assignment.allows(idle.log())) {
+            transitionTo(new Running(context.nowMillis));
+        } else if (!group.hasRunningPeer() && group.isInEqualMajority(idle.log())) {
+            passivate(idle.log().last(), true);
+        } else if (isDue(idle.sinceMillis() + PASSIVATION_MILLIS)) {
+            transitionTo(new Running(context.nowMillis));
+        } else {
+            advanceAt(context.nowMillis + LifecycleContext.POLL_MILLIS);
+        }
+    }
+
+    private void whenDraining(Draining draining) {
+        if (draining.log().isPresent() && !(isLeader() && group.hasRunningPeer())) {
+            passivate(draining.log().get().last(), true);
+        } else if (leader.isEmpty() || isDue(draining.deadlineMillis())) {
+            stop(Optional.empty());
+        } else if (isCheckDue(LifecycleContext.POLL_MILLIS)) {
+            context.effects.add(new LifecycleEffect.Check(id, true, Set.copyOf(group.brokers()), Optional.empty()));
+        }
+    }
+
+    private void whenFailed(ReplicaFailure failure) {
+        if (failure.kind() != ReplicaFailure.Kind.PERMANENT && context.conditions.diskWorks() && isDue(retryAtMillis)) {
+            transitionTo(new Closed(StartReason.OPEN));
+        }
+    }
+
+    // Actions
+
+    private void transitionTo(LifecycleState next) {
+        if (!state.mayBecome(next)) {
+            throw new IllegalStateException("Illegal transition of " + id + " from " + state + " to " + next);
+        }
+        if (needsSlot()) {
+            context.slots.onTransition(this, state, next);
+        }
+        if (state instanceof Waking || next instanceof Deleting) {
+            context.queue.remove(id);
+        }
+        if (!reportOf(state).equals(reportOf(next))) {
+            context.exchange.report(id, group.brokers());
+        }
+        state = next;
+        context.effects.add(new LifecycleEffect.StateChanged(id, next));
+    }
+
+    private void join() {
+        if (needsSlot() && (state instanceof Closed || state instanceof Passive)) {
+            context.queue.requestJoin(id, context.nowMillis);
+        }
+    }
+
+    private void requestMaintenanceIf(boolean isNeeded) {
+        if (isNeeded && isDue(retryAtMillis)) {
+            context.queue.request(id, StartReason.MAINTENANCE);
+        } else {
+            context.queue.withdraw(id, StartReason.MAINTENANCE);
+        }
+    }
+
+    private void beginTurn() {
+        turnStartMillis = context.nowMillis;
+        transitionTo(new Running(context.nowMillis));
+    }
+
+    private void passivate(LogPosition position, boolean urgent) {
+        transitionTo(new Passivating(state));
+        context.effects.add(new LifecycleEffect.Check(id, urgent, Set.copyOf(group.brokers()), Optional.of(position)));
+    }
+
+    private void stop(Optional<ReplicaFailure> failure) {
+        transitionTo(new Stopping(failure));
+        gate.withdrawClaim();
+        forward(ReplicaMessage.Stop.INSTANCE);
+    }
+
+    private void forward(ReplicaMessage message) {
+        context.effects.add(new LifecycleEffect.Forward(id, message));
+    }
+
+    /** Returns whether the time has come. If it has not, the replica advances again at that time. */
+    private boolean isDue(long millis) {
+        if (millis > context.nowMillis) {
+            advanceAt(millis);
+        }
+        return millis <= context.nowMillis;
+    }
+
+    /** Like {@link #isDue}, for a check that is repeated with this interval. */
+    private boolean isCheckDue(long intervalMillis) {
+        boolean isDue = context.nowMillis >= nextCheckMillis;
+        nextCheckMillis = isDue ? context.nowMillis + intervalMillis : nextCheckMillis;
+        advanceAt(nextCheckMillis);
+        return isDue;
+    }
+
+    private void advanceAt(long millis) {
+        if (timer == null || millis < timer.deadlineMillis()) {
+            context.timers.cancel(timer);
+            timer = context.timers.schedule(millis, this::advance);
+        }
+    }
+
+    // Queries
+
+    MemberReport report() {
+        return reportOf(state);
+    }
+
+    private MemberReport reportOf(LifecycleState reported) {
+        if (reported instanceof Passive passive) {
+            return new MemberReport(
+                    MemberReport.Kind.PASSIVE, passive.stored().raft().last());
+        } else if (reported instanceof Passivating passivating) {
+            return reportOf(passivating.previous());
+        } else if (reported instanceof Idle idle) {
+            return new MemberReport(MemberReport.Kind.IDLE_LEADER, idle.log().last());
+        } else if (reported instanceof Draining draining
+                && draining.log().filter(log -> log.leader() == id.brokerId()).isPresent()) {
+            return new MemberReport(
+                    MemberReport.Kind.IDLE_LEADER, draining.log().get().last());
+        }
+        return reported.takesSlot() && !(reported instanceof Stopping) ? MemberReport.ACTIVE : MemberReport.UNKNOWN;
+    }
+
+    boolean hasPeerOn(int broker) {
+        return group.brokers().contains(broker);
+    }
+
+    /** Returns whether the replica is passive, and must run in order to delete or compact records. */
+    boolean isCleanupDue() {
+        if (!(state instanceof Passive passive)) {
+            return false;
+        }
+        ReplicaSummary log = passive.stored();
+        return log.isCleanupDue(context.clusterMillis, gate.isAdvertised(), context.conditions.space())
+                || (log.endOffset() > log.startOffset() && log.cleanupSettings() != assignment.cleanupSettings());
+    }
+
+    /** Returns the last use of a running replica. One that cannot passivate counts as used later than all others. */
+    long lastUseMillis() {
+        if (!assignment.mayPassivate()) {
+            return context.nowMillis + 1;
+        }
+        return Math.max(((Running) state).sinceMillis(), Math.min(context.probes.lastUseMillis(id), context.nowMillis));
+    }
+
+    boolean hasHadItsTurn() {
+        return context.nowMillis - turnStartMillis >= Slots.TURN_MILLIS;
+    }
+
+    /** Once one member has passivated or wants to, the others follow as soon as they are not in use. */
+    private long idleAtMillis() {
+        boolean follows = group.has(MemberReport.Kind.PASSIVE) || group.has(MemberReport.Kind.IDLE_LEADER);
+        long idleMillis = context.conditions.idleMillis();
+        return lastUseMillis() + (follows ? Math.min(idleMillis, Slots.TURN_MILLIS) : idleMillis);
+    }
+
+    private ReplicaOwner.FirstCampaign firstCampaign() {
+        if (gate.isAdvertised()) {
+            return ReplicaOwner.FirstCampaign.AT_ONCE;
+        } else if (state.summary().isPresent() && context.probes.leaderOf(id).isPresent()) {
+            return ReplicaOwner.FirstCampaign.POSTPONED; // Clients have sent their requests to that leader.
+        }
+        boolean isFirst =
+                state.summary().map(log -> log.raft().leader() == id.brokerId()).orElse(assignment.isPreferredLeader());
+        return isFirst ? ReplicaOwner.FirstCampaign.AT_ONCE : ReplicaOwner.FirstCampaign.AFTER_ELECTION_TIMEOUT;
+    }
+
+    /** During a reassignment, only the group itself knows its voters. */
+    private boolean canElect() {
+        return assignment.kind() == Assignment.Kind.MOVING || group.isMajorityConnected();
+    }
+
+    private boolean canAppend() {
+        return context.conditions.space().followersAcceptRecords();
+    }
+
+    private boolean isLeader() {
+        return leader.equals(OptionalInt.of(id.brokerId()));
+    }
+
+    private boolean needsSlot() {
+        return assignment.kind() != Assignment.Kind.INTERNAL;
+    }
+}
