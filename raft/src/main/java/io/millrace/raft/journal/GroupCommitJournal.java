@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -42,6 +43,9 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
 
     private final GroupCommit commits;
     private final Optional<JournalListener> listener;
+
+    /** The write in flight of each persistence id. An actor has at most one, and its successor waits for that. */
+    private final Map<String, CompletableFuture<?>> writesInFlight = new ConcurrentHashMap<>();
 
     /**
      * Loads LevelDB's native library now instead of at its first use.
@@ -116,7 +120,13 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
                             return List.of();
                         },
                         blocking);
+        writes.forEach(write -> track(write.persistenceId(), written.toCompletableFuture()));
         return FutureConverters.asScala(written);
+    }
+
+    private void track(String persistenceId, CompletableFuture<?> write) {
+        writesInFlight.put(persistenceId, write);
+        var unused = write.whenComplete((done, failure) -> writesInFlight.remove(persistenceId, write));
     }
 
     @Override
@@ -161,11 +171,17 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
                 blocking));
     }
 
+    /**
+     * Starts every recovery, and first waits for a write that the actor's previous instance has left in flight. The new
+     * instance would otherwise reuse that sequence number. It could also find the write in the replica table, and
+     * conclude that the journal has lost a vote.
+     */
     @Override
     public Future<Long> doAsyncReadHighestSequenceNr(String persistenceId, long fromSequenceNr) {
         JournalKey key = new JournalKey(persistenceId);
-        return FutureConverters.asScala(
-                CompletableFuture.supplyAsync(() -> highestSequenceNr(key, Math.max(1, fromSequenceNr)), blocking));
+        return FutureConverters.asScala(writesInFlight
+                .getOrDefault(persistenceId, CompletableFuture.completedFuture(null))
+                .handleAsync((done, failure) -> highestSequenceNr(key, Math.max(1, fromSequenceNr)), blocking));
     }
 
     private long highestSequenceNr(JournalKey key, long from) {

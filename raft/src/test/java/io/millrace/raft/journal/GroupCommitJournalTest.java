@@ -41,6 +41,14 @@ class GroupCommitJournalTest {
         }
 
         void write(String id, long firstSequenceNr, int count) {
+            startWrite(id, firstSequenceNr, count);
+            probe.expectMsgClass(JournalProtocol.WriteMessagesSuccessful$.class);
+            for (int i = 0; i < count; i++) {
+                probe.expectMsgClass(JournalProtocol.WriteMessageSuccess.class);
+            }
+        }
+
+        void startWrite(String id, long firstSequenceNr, int count) {
             List<PersistentRepr> events = new ArrayList<>();
             for (int i = 0; i < count; i++) {
                 long sequenceNr = firstSequenceNr + i;
@@ -64,10 +72,6 @@ class GroupCommitJournalTest {
                             probe.getRef(),
                             1),
                     probe.getRef());
-            probe.expectMsgClass(JournalProtocol.WriteMessagesSuccessful$.class);
-            for (int i = 0; i < count; i++) {
-                probe.expectMsgClass(JournalProtocol.WriteMessageSuccess.class);
-            }
         }
 
         void deleteUpTo(String id, long sequenceNr) {
@@ -120,6 +124,23 @@ class GroupCommitJournalTest {
 
             assertThat(client.replay("raft|a", 1, Long.MAX_VALUE, Long.MAX_VALUE))
                     .containsExactly("raft|a 250", "highest 250");
+        } finally {
+            TestKit.shutdownActorSystem(system);
+        }
+    }
+
+    @Test
+    void replayIncludesTheWriteThatAStoppedActorLeftInFlight(@TempDir File directory) {
+        ActorSystem system = system(directory, "");
+        try {
+            JournalClient stopped = new JournalClient(system, GROUP_COMMIT_PLUGIN);
+            JournalClient restarted = new JournalClient(system, GROUP_COMMIT_PLUGIN);
+            for (int event = 1; event <= 50; event++) {
+                stopped.startWrite("raft|a", event, 1);
+
+                assertThat(restarted.replay("raft|a", 1, Long.MAX_VALUE, Long.MAX_VALUE))
+                        .containsExactly("raft|a " + event, "highest " + event);
+            }
         } finally {
             TestKit.shutdownActorSystem(system);
         }
