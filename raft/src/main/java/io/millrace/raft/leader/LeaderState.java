@@ -123,18 +123,17 @@ public final class LeaderState {
     public void maybeTransferLeadership(long nowMillis, long commitIndex, long durableIndex, Output.Builder out) {
         boolean isSlow = transferPolicy.isDiskTooSlow(nowMillis, commitIndex, durableIndex);
         if (logCorrupt) {
-            maybeStartTransfer(
-                    transferPolicy.selectHealthyTarget(nowMillis, commitIndex, votingPeers()), nowMillis, out);
+            yieldLeadership(nowMillis, commitIndex, out);
         }
         // Even if no voter has an intact log, two corrupt members may together have all entries that a third one needs.
         if (isSlow || cannotServe) {
-            yieldLeadership(nowMillis, commitIndex, out);
+            maybeStartTransfer(transferPolicy.selectTarget(nowMillis, commitIndex, votingPeers()), nowMillis, out);
         }
     }
 
-    /** Starts a leadership transfer if a suitable voter exists and the cooldown has passed. */
+    /** Starts a leadership transfer to a voter with an intact log, unless an attempt has failed recently. */
     public void yieldLeadership(long nowMillis, long commitIndex, Output.Builder out) {
-        maybeStartTransfer(transferPolicy.selectTarget(nowMillis, commitIndex, votingPeers()), nowMillis, out);
+        maybeStartTransfer(transferPolicy.selectHealthyTarget(nowMillis, commitIndex, votingPeers()), nowMillis, out);
     }
 
     private void maybeStartTransfer(Optional<NodeId> candidate, long nowMillis, Output.Builder out) {

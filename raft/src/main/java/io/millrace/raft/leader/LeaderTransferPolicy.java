@@ -23,7 +23,7 @@ import java.util.function.Predicate;
  * </ul>
  *
  * <p>A cooldown follows the election and each attempt, so that members in the same condition do not pass leadership
- * back and forth.
+ * back and forth. It does not apply to a full disk, because a member whose disk is full refuses a transfer.
  */
 final class LeaderTransferPolicy {
     private static final int COOLDOWN_ELECTION_TIMEOUTS = 10;

@@ -77,10 +77,16 @@ class RaftAutomaticTransferTest {
     }
 
     @Test
-    void newLeaderDoesNotTransferDuringCooldown() {
-        assertThat(messages(harness.step(new Input.YieldLeadership()), Message.TimeoutNow.class))
-                .isEmpty();
-        assertThat(elapse(COOLDOWN_MILLIS, 2, 3)).isEmpty();
+    void newLeaderWithASlowDiskDoesNotTransferDuringCooldown() {
+        harness.propose(1);
+        assertThat(elapse(COOLDOWN_MILLIS - 1_000, 2, 3)).isEmpty();
+        assertThat(elapse(2_000, 2, 3)).isNotEmpty();
+    }
+
+    /** A leader that passivates after a second would never reach the end of a cooldown. */
+    @Test
+    void newLeaderWithAFullDiskTransfersAtOnce() {
+        harness.allAccepted(2, 3);
         assertThat(messages(harness.step(new Input.YieldLeadership()), Message.TimeoutNow.class))
                 .hasSize(1);
     }

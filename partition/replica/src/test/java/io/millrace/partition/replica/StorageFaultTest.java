@@ -192,7 +192,7 @@ class StorageFaultTest {
     @Test
     void leaderWithLowDiskSpaceRejectsWritesButServesReads() {
         produceSome();
-        disk(leader).space(DiskSpace.LOW);
+        disks.values().forEach(disk -> disk.space(DiskSpace.LOW)); // so that no follower accepts the leadership
         assertThat(group.produce(ref(first), "c")).isInstanceOf(PartitionReply.DiskFull.class);
         assertThat(group.readAll(ref(first))).containsExactly("a", "b");
         disk(leader).space(DiskSpace.NORMAL);
