@@ -305,6 +305,11 @@ final class LogReader {
         return !handles.isEmpty();
     }
 
+    /** Like {@link #closeFiles}, but caches no handle afterwards. */
+    void close() throws IOException {
+        handles.close();
+    }
+
     /** Closes the cached read handles. Reads in progress can finish first. */
     void closeFiles() throws IOException {
         handles.retireAll();

@@ -20,6 +20,9 @@ final class ReadHandleCache {
     private final Storage storage;
     private final Map<Segment, Handle> handles = new LinkedHashMap<>(2, 0.75f, true);
 
+    /** Guarded by the lock of {@link #handles}. */
+    private boolean closed;
+
     ReadHandleCache(Storage storage) {
         this.storage = storage;
     }
@@ -50,6 +53,10 @@ final class ReadHandleCache {
         Handle opened = new Handle(storage.open(segment.fileName()));
         List<StorageFile> toClose = new ArrayList<>(1);
         synchronized (handles) {
+            if (closed) {
+                opened.retired = true;
+                return opened;
+            }
             // if another thread opened it concurrently, keep the newer handle
             Handle replaced = handles.put(segment, opened);
             if (replaced != null) {
@@ -86,6 +93,14 @@ final class ReadHandleCache {
             handles.clear();
         }
         closeAll(toClose);
+    }
+
+    /** Like {@link #retireAll}, and also for the files that reads in progress open later. */
+    void close() throws IOException {
+        synchronized (handles) {
+            closed = true;
+        }
+        retireAll();
     }
 
     private static void retire(Handle handle, List<StorageFile> toClose) {

@@ -485,7 +485,7 @@ public final class SegmentedLog implements Closeable {
             closed = true;
             compacted.close();
             appender.writer().close();
-            reader.closeFiles();
+            reader.close();
         }
     }
 
@@ -494,7 +494,7 @@ public final class SegmentedLog implements Closeable {
         closed = true;
         compacted.close();
         appender.writer().close();
-        reader.closeFiles();
+        reader.close();
     }
 
     /** Closes the log and durably deletes it together with its directory. */

@@ -7,6 +7,7 @@ import static io.millrace.raft.log.LogFixtures.open;
 import static io.millrace.raft.log.LogFixtures.snapshotOf;
 import static io.millrace.raft.log.LogFixtures.truncatePrefix;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.raft.log.segment.LogSettings;
@@ -47,6 +48,18 @@ class SegmentedLogTest {
 
         assertThatThrownBy(() -> IntentFile.read(FileStorage.in(directory), "intent", 0))
                 .hasMessageContaining("unsupported format version");
+    }
+
+    @Test
+    void readThatOutlivesTheLogLeavesNoFileOpen() throws IOException {
+        SegmentedLog log = open(storage);
+        List<Entry> entries = entriesAfter(List.of(), 100, 3, 90);
+        log.append(entries);
+        storage.beforeNextRead(() -> assertThatCode(log::close).doesNotThrowAnyException());
+
+        assertThat(log.read(1, 100, 1 << 20)).isEqualTo(entries);
+
+        assertThat(storage.openFiles()).isZero();
     }
 
     @Test

@@ -647,10 +647,8 @@ public final class ReadHandler {
     }
 
     private PartitionReply onReadFailure(long requestId, String subject, @Nullable Throwable failure) {
-        if (!replica.isServing()
-                && replica.problem() == null
-                && LogCorruption.find(failure).isEmpty()) {
-            return rejection(requestId); // the log may have been truncated or replaced during the read
+        if (!replica.isServing() && LogCorruption.find(failure).isEmpty()) {
+            return rejection(requestId); // the log may have been truncated, replaced or closed during the read
         }
         LogCorruption.find(failure).ifPresentOrElse(replica::onCorruption, () -> actor.getLog()
                 .error("{} cannot read {}", id, subject, failure));
