@@ -93,8 +93,8 @@ final class CoordinatorWiring {
         this.settings = resources.settings;
         this.node = node;
         this.metadata = node.topics::metadata;
-        this.backgroundWork = new BackgroundWorkMonitoring(
-                resources.metrics, node.compaction::failingReplicas, NodeWiring::monotonicMillis);
+        this.backgroundWork =
+                new BackgroundWorkMonitoring(resources.metrics, node::compactionErrors, NodeWiring::monotonicMillis);
         this.reader = new PartitionReader(metadata, node.gateway);
         this.producer = new InternalProducer(
                 metadata,

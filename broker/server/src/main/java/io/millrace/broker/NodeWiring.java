@@ -54,6 +54,7 @@ import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.compaction.CompactionCheck;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
 import io.millrace.partition.routing.PeerRouter;
+import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.raft.log.cache.CacheBudget;
@@ -73,6 +74,7 @@ import io.millrace.requests.tracing.OpenTelemetryWriteTracer;
 import java.time.Clock;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.UUID;
@@ -433,5 +435,14 @@ final class NodeWiring {
 
     private static DispatcherSelector logDispatcher() {
         return DispatcherSelector.fromConfig(RaftContext.LOG_DISPATCHER);
+    }
+
+    /** Returns the error of each replica on this broker whose latest compaction has failed, even if it is passive. */
+    Map<ReplicaId, String> compactionErrors() {
+        compaction.retainErrors(id -> topics.metadata()
+                .topic(id.topic())
+                .filter(topic -> topic.id() == id.topicId() && topic.hasReplicaOn(id.brokerId(), id.partition()))
+                .isPresent());
+        return compaction.failingReplicas();
     }
 }

@@ -28,6 +28,7 @@ public final class ProducerMemory {
     private final long retryAgeMillis;
     private final AtomicLong usedBytes = new AtomicLong();
     private final Set<Account> accounts = ConcurrentHashMap.newKeySet();
+    private final ResumeGuards resumeGuards = new ResumeGuards();
     /** The leaders that were above their share at the last call of {@link #enforce}. */
     private Set<Account> limited = Set.of();
 
@@ -41,6 +42,10 @@ public final class ProducerMemory {
         Account account = new Account(listener);
         accounts.add(account);
         return account;
+    }
+
+    public ResumeGuards resumeGuards() {
+        return resumeGuards;
     }
 
     public long budgetBytes() {

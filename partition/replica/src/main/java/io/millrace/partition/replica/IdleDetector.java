@@ -59,8 +59,8 @@ final class IdleDetector {
                 && state.openTransactions() == 0
                 && state.manifest() == null
                 && !retention.isBusy()
-                && !(decidesRetention && retention.expiresAt(space).test(nowMillis))
-                && !cleansAt(space).test(nowMillis);
+                && !(decidesRetention && retention.expiresAt(space, nowMillis).test(nowMillis))
+                && !cleansAt(space, nowMillis).test(nowMillis);
     }
 
     /**
@@ -68,19 +68,21 @@ final class IdleDetector {
      * state.
      */
     Function<IdleState, ReplicaSummary> summarize(long nowMillis) {
+        retention.updateAges(nowMillis);
         long startOffset = state.logStartOffset();
         long endOffset = state.offsets().highWatermark();
         long sizeBytes = state.log().sizeBytes();
         long settings = state.spec().cleanupSettings();
-        long retentionMillis = firstTime(nowMillis, retention.expiresAt(DiskSpace.NORMAL));
-        long cleanupMillis = firstTime(nowMillis, cleansAt(DiskSpace.NORMAL));
-        long lowDiskMillis = firstTime(nowMillis, cleansAt(DiskSpace.LOW).or(retention.expiresAt(DiskSpace.LOW)));
+        long retentionMillis = firstTime(nowMillis, retention.expiresAt(DiskSpace.NORMAL, nowMillis));
+        long cleanupMillis = firstTime(nowMillis, cleansAt(DiskSpace.NORMAL, nowMillis));
+        long lowDiskMillis = firstTime(
+                nowMillis, cleansAt(DiskSpace.LOW, nowMillis).or(retention.expiresAt(DiskSpace.LOW, nowMillis)));
         return raft -> new ReplicaSummary(
                 raft, startOffset, endOffset, sizeBytes, settings, retentionMillis, cleanupMillis, lowDiskMillis);
     }
 
-    private LongPredicate cleansAt(DiskSpace space) {
-        return retention.changesSegmentsAt(space).or(compaction.hasWorkAt(space));
+    private LongPredicate cleansAt(DiskSpace space, long nowMillis) {
+        return retention.changesSegmentsAt(space).or(compaction.hasWorkAt(space, nowMillis));
     }
 
     /** Bisects the time with the rules that do the work, so that the deadlines need no second copy of those rules. */

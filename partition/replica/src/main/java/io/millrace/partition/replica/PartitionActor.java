@@ -3,7 +3,6 @@ package io.millrace.partition.replica;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.ChildFailed;
-import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.PostStop;
 import akka.actor.typed.Terminated;
 import akka.actor.typed.eventstream.EventStream;
@@ -54,14 +53,12 @@ import io.millrace.raft.membership.Membership;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.runtime.RaftActor;
 import io.millrace.raft.runtime.RaftCommand;
-import io.millrace.raft.runtime.RaftContext;
 import io.millrace.raft.runtime.RaftEvent;
 import io.millrace.raft.runtime.RaftGroup;
 import io.millrace.raft.runtime.StorageFailure;
 import io.millrace.raft.snapshot.StateMachine;
 import java.util.Optional;
 import java.util.TreeSet;
-import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -177,11 +174,9 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 actor, spec, context, () -> new PartitionStateMachine(spec.dedup(), logStartOffset.get())
                         .withManifest(manifest.get()));
 
-        Executor logDispatcher =
-                actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(RaftContext.LOG_DISPATCHER));
         long snapshotIntervalBytes = Math.max(1, context.log().segmentBytes() / PRODUCER_SNAPSHOTS_PER_SEGMENT);
         this.producerState = new ProducerStateManager(
-                actor, spec.id(), spec.dedup(), disk, logDispatcher, snapshotIntervalBytes, new ProducerStateOwner());
+                actor, spec.id(), spec.dedup(), disk, snapshotIntervalBytes, new ProducerStateOwner());
         this.state = new ReplicaState(
                 spec, raft, eventQueue::isPaused, producerState::transactions, logStartOffset, manifest);
         WriteAdmission admission = new WriteAdmission(
@@ -193,7 +188,16 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         this.evictor = new ProducerEvictor(actor.getSelf(), state, raft, producerState, admission, context);
         this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), owner, context.ledPartitions());
         this.writes = new WriteHandler(
-                state, settings, timers, raft, admission, disk, context.metrics(), leadership.load(), clusterRole);
+                state,
+                settings,
+                timers,
+                raft,
+                admission,
+                disk,
+                context.metrics(),
+                leadership.load(),
+                clusterRole,
+                context.producerMemory().resumeGuards());
         this.reads = new ReadHandler(
                 actor, timers, context.monotonicMillis(), spec.id(), settings, state, leadership.load());
         this.retention = new RetentionEnforcer(actor, state, raft, producerState, disk);
@@ -292,6 +296,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(PartitionControl.ApplyRetention.class, withLatestSpec(retention::applyRetention))
                 .onMessage(RetentionEnforcer.Completed.class, withLatestSpec(done -> done.handler()
                         .run()))
+                .onMessage(ReplicaCompaction.EntryRead.class, handle(compaction::onEntryRead))
                 .onMessage(CompactionCheck.class, withLatestSpec(compaction::onCheck))
                 .onMessage(FrequentCheck.class, withLatestSpec(this::onFrequentCheck))
                 .onMessage(TieringCheck.class, withLatestSpec(tiering::onCheck))
@@ -313,6 +318,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onSignal(PostStop.class, signal -> {
                     state.stopServing();
                     evictor.close();
+                    writes.close();
                     compaction.cancel();
                     tiering.abandon();
                     return this;

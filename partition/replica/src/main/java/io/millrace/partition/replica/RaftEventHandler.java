@@ -132,6 +132,7 @@ final class RaftEventHandler {
                 started.lastIndex(), started.nextOffset(), started.log().startOffset()));
         started.start().ifPresent(state::startFrom);
         state.skipRecordsThatAreNotStored();
+        retention.onStarted();
         producerState.onStarted(started);
         ReplicaOwner.FirstCampaign campaign = leadership.firstCampaign();
         if (campaign == ReplicaOwner.FirstCampaign.POSTPONED) {

@@ -316,7 +316,8 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
         evictedOffset = offset;
     }
 
-    QuorumFlushTracker quorumFlush() {
+    @Override
+    public QuorumFlushTracker quorumFlush() {
         return quorumFlush;
     }
 

@@ -15,7 +15,6 @@ import io.millrace.partition.replica.recovery.PrefixTruncation;
 import io.millrace.partition.replica.recovery.ProducerStateManager;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
-import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.log.Retention;
 import io.millrace.raft.log.segment.SegmentSummary;
 import io.millrace.raft.log.storage.Disk;
@@ -30,7 +29,9 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.LongPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The part of a replica that advances the log start offset, for retention and for DeleteRecords
@@ -50,7 +51,7 @@ final class RetentionEnforcer {
     record Completed(Runnable handler) implements ReplicaMessage {}
 
     private interface FileTask {
-        FutureTimestamps run(Storage storage) throws IOException;
+        StoredAges run(Storage storage) throws IOException;
     }
 
     private final ActorContext<ReplicaMessage> actor;
@@ -59,7 +60,6 @@ final class RetentionEnforcer {
     private final ProducerStateManager producerState;
     private final Disk disk;
     private final List<PendingDeletion> pending = new ArrayList<>();
-    private final SegmentAge activeSegmentAge = new SegmentAge();
 
     /** The highest log start offset that is known to be committed. */
     private long committedOffset;
@@ -67,9 +67,15 @@ final class RetentionEnforcer {
     /** The highest log start offset that this replica has proposed since it became the leader. */
     private long proposedOffset;
 
-    private boolean isReadingFirstTimestamp;
-    private boolean isUsingFile;
-    private boolean hasReadFile;
+    private SegmentAge activeSegmentAge = SegmentAge.NONE;
+
+    /** The ages that were last read or written. Null until they have been read. */
+    private @Nullable StoredAges storedAges;
+
+    /** A check that has arrived before the ages were read. */
+    private PartitionControl.@Nullable ApplyRetention deferredCheck;
+
+    private boolean isUsingFiles;
 
     RetentionEnforcer(
             ActorContext<ReplicaMessage> actor,
@@ -97,6 +103,9 @@ final class RetentionEnforcer {
     void applyRetention(PartitionControl.ApplyRetention check) {
         if (state.isStopped() || !state.isOpen() || !producerState.hasAllCommitted()) {
             return;
+        } else if (storedAges == null) {
+            deferredCheck = check;
+            return;
         }
         if (!disk.space().followersAcceptRecords()) {
             // A follower that has dropped records learns of deletions and uploads only from a snapshot.
@@ -104,10 +113,9 @@ final class RetentionEnforcer {
         }
         List<SegmentSummary> segments = state.log().segments();
         List<SegmentSummary> stored = withCompactedLog(segments);
-        findFutureTimestamps(state.spec().retention().maxAgeMillis() < Retention.UNLIMITED ? stored : segments, check);
+        updateAges(check.nowMillis());
         if (decidesRetention()) {
-            // Such a follower cannot receive a marker either, so it must not wait for a transaction to end.
-            long offsetMax = state.isServing() ? state.lastStableOffset() : Long.MAX_VALUE;
+            long offsetMax = expirableOffset();
             state.retention(disk.space())
                     .lastDeletableIndex(
                             state.futureTimestamps().applyTo(stored, check.nowMillis()),
@@ -127,18 +135,39 @@ final class RetentionEnforcer {
                 .orElse(segments);
     }
 
-    /** Returns whether the time of the next deletion cannot be predicted, or a request is in progress. */
-    boolean isBusy() {
-        return isUsingFile || !pending.isEmpty() || !state.futureTimestamps().equals(FutureTimestamps.NONE);
+    /** A follower with a full disk cannot receive a marker, so it must not wait for a transaction to end. */
+    private long expirableOffset() {
+        return state.isServing() ? state.lastStableOffset() : Long.MAX_VALUE;
     }
 
-    /** Returns a test of whether a leader would delete records at a given time, if the log does not change. */
-    LongPredicate expiresAt(DiskSpace space) {
-        List<SegmentSummary> stored = withCompactedLog(state.log().segments());
+    /** Returns whether a request or a file operation is in progress. */
+    boolean isBusy() {
+        return isUsingFiles || !pending.isEmpty();
+    }
+
+    /**
+     * Returns a test of whether retention would delete records at a given time, if the log does not change. Call
+     * {@link #updateAges} first. Once the test holds, it holds for all later times. It can hold too early, because it
+     * replaces the timestamps that are far ahead now, even those that will no longer be far ahead by then.
+     */
+    LongPredicate expiresAt(DiskSpace space, long nowMillis) {
+        List<SegmentSummary> stored =
+                state.futureTimestamps().applyTo(withCompactedLog(state.log().segments()), nowMillis);
+        long offsetMax = expirableOffsetWith(space);
         return millis -> {
             OptionalLong index = state.retention(space).lastDeletableIndex(stored, state.commitIndex(), millis);
-            return index.isPresent() && offsetAfter(stored, index.getAsLong()) > state.logStartOffset();
+            return index.isPresent()
+                    && Math.min(offsetAfter(stored, index.getAsLong()), offsetMax) > state.logStartOffset();
         };
+    }
+
+    private long expirableOffsetWith(DiskSpace space) {
+        if (space == DiskSpace.NORMAL) {
+            return state.lastStableOffset(); // The deadline applies to whichever replica leads by then.
+        } else if (disk.space() == DiskSpace.NORMAL) {
+            return Long.MAX_VALUE; // Neither the role nor the free space at that time is known.
+        }
+        return decidesRetention() ? expirableOffset() : 0;
     }
 
     /** Like {@link #expiresAt}, for rolling and deleting this replica's segments. */
@@ -148,68 +177,6 @@ final class RetentionEnforcer {
         boolean deletes = Retention.lastDeletableIndexBefore(segments, state.commitIndex(), state.logStartOffset())
                 .isPresent();
         return millis -> deletes || isRollDue(segments, activeSegmentAge.at(active, millis), space);
-    }
-
-    /** Keeps {@link ReplicaState#futureTimestamps} and its file up to date. Most replicas never touch that file. */
-    private void findFutureTimestamps(List<SegmentSummary> local, PartitionControl.ApplyRetention check) {
-        long nowMillis = check.nowMillis();
-        List<Long> ends = endsOfFutureTimestamps(local, nowMillis);
-        FutureTimestamps known = state.futureTimestamps();
-        FutureTimestamps next =
-                ends.isEmpty() ? FutureTimestamps.NONE : known.found(ends.get(0), ends.get(ends.size() - 1), nowMillis);
-        if (nowMillis <= 0 || isUsingFile || next.equals(known)) {
-            return;
-        }
-        boolean reads = !hasReadFile;
-        useFile(
-                storage -> {
-                    FutureTimestamps stored = reads && !ends.isEmpty()
-                            ? FutureTimestampsFile.read(storage).found(ends.get(0), next.endOffset(), nowMillis)
-                            : next;
-                    FutureTimestampsFile.write(storage, stored);
-                    return stored;
-                },
-                check);
-    }
-
-    /** The end of the first remote object is not known, but a value that reaches into the object covers all of it. */
-    private List<Long> endsOfFutureTimestamps(List<SegmentSummary> local, long nowMillis) {
-        ManifestPointer remote = state.manifest();
-        if (remote != null) {
-            return FutureTimestamps.isFarAhead(remote.firstObjectMillis(), nowMillis)
-                    ? List.of(remote.startOffset() + 1, remote.endOffset())
-                    : List.of();
-        }
-        return local.stream()
-                .filter(segment -> segment.nextOffset() > state.logStartOffset()
-                        && FutureTimestamps.isFarAhead(segment.maxTimestamp(), nowMillis))
-                .map(SegmentSummary::nextOffset)
-                .toList();
-    }
-
-    private void useFile(FileTask task, PartitionControl.ApplyRetention check) {
-        isUsingFile = true;
-        ReplicaId id = state.id();
-        actor.pipeToSelf(
-                CompletableFuture.supplyAsync(
-                        () -> {
-                            try {
-                                return task.run(disk.storageOf(id));
-                            } catch (IOException e) {
-                                throw new UncheckedIOException(e);
-                            }
-                        },
-                        producerState::runInChild),
-                (value, failure) -> new Completed(() -> {
-                    isUsingFile = false;
-                    if (failure != null) {
-                        actor.getLog().warn("{} cannot record the timestamps that are in the future", id, failure);
-                    } else {
-                        hasReadFile = true;
-                        state.setFutureTimestamps(value);
-                        applyRetention(check);
-                    }
-                }));
     }
 
     private boolean decidesRetention() {
@@ -336,10 +303,7 @@ final class RetentionEnforcer {
      */
     private void rollIfDue(List<SegmentSummary> segments, long nowMillis) {
         SegmentSummary active = segments.get(segments.size() - 1);
-        if (segmentAgeMillisMax() < Long.MAX_VALUE && nowMillis > 0 && activeSegmentAge.isUnknown(active)) {
-            readFirstTimestamp(active, nowMillis);
-        }
-        if (isRollDue(segments, activeSegmentAge.update(active, nowMillis), disk.space())) {
+        if (isRollDue(segments, activeSegmentAge.at(active, nowMillis), disk.space())) {
             raft.tell(RaftCommand.RollSegment.INSTANCE);
         }
     }
@@ -371,24 +335,100 @@ final class RetentionEnforcer {
                                 .sum();
     }
 
-    /** A failed read is repeated at the next check. */
-    private void readFirstTimestamp(SegmentSummary active, long nowMillis) {
-        if (isReadingFirstTimestamp || active.baseOffset() >= state.offsets().highWatermark()) {
+    // ------------------------------------------------------------------------------------------------------------ ages
+
+    /** Reads the stored ages. Called when the log has been opened. */
+    void onStarted() {
+        useFiles(StoredAges::read, ages -> {
+            storedAges = ages;
+            state.setFutureTimestamps(ages.futureTimestamps());
+            activeSegmentAge = ages.activeSegment();
+            if (deferredCheck != null) {
+                applyRetention(deferredCheck);
+            }
+        });
+    }
+
+    /**
+     * Starts counting the age of a new active segment and of new future timestamps, and stores these times.
+     *
+     * @param nowMillis the cluster's time, or 0 if it is unknown
+     */
+    void updateAges(long nowMillis) {
+        if (nowMillis <= 0 || storedAges == null) {
             return;
         }
-        isReadingFirstTimestamp = true;
+        List<SegmentSummary> segments = state.log().segments();
+        if (segmentAgeMillisMax() < Long.MAX_VALUE) {
+            activeSegmentAge = activeSegmentAge.checked(segments.get(segments.size() - 1), nowMillis);
+        }
+        // Until the log is replayed, an old manifest could hide the timestamps, which would erase their time.
+        if (state.isLogStartOffsetKnown()) {
+            state.setFutureTimestamps(findFutureTimestamps(segments, nowMillis));
+        }
+        storeAges();
+    }
+
+    private FutureTimestamps findFutureTimestamps(List<SegmentSummary> segments, long nowMillis) {
+        boolean expiresByAge = state.spec().retention().maxAgeMillis() < Retention.UNLIMITED;
+        List<Long> ends = endsOfFutureTimestamps(expiresByAge ? withCompactedLog(segments) : segments, nowMillis);
+        return ends.isEmpty()
+                ? FutureTimestamps.NONE
+                : state.futureTimestamps().found(ends.get(0), ends.get(ends.size() - 1), nowMillis);
+    }
+
+    /** The end of the first remote object is not known, but a value that reaches into the object covers all of it. */
+    private List<Long> endsOfFutureTimestamps(List<SegmentSummary> local, long nowMillis) {
+        ManifestPointer remote = state.manifest();
+        if (remote != null) {
+            return FutureTimestamps.isFarAhead(remote.firstObjectMillis(), nowMillis)
+                    ? List.of(remote.startOffset() + 1, remote.endOffset())
+                    : List.of();
+        }
+        return local.stream()
+                .filter(segment -> segment.nextOffset() > state.logStartOffset()
+                        && FutureTimestamps.isFarAhead(segment.maxTimestamp(), nowMillis))
+                .map(SegmentSummary::nextOffset)
+                .toList();
+    }
+
+    /** A failed write is not repeated, because a full disk would then keep the replica busy for ever. */
+    private void storeAges() {
+        StoredAges ages = new StoredAges(state.futureTimestamps(), activeSegmentAge);
+        if (!isUsingFiles && !ages.equals(storedAges)) {
+            storedAges = ages;
+            useFiles(
+                    storage -> {
+                        ages.write(storage);
+                        return ages;
+                    },
+                    written -> storeAges());
+        }
+    }
+
+    /** @param next receives the result, or {@link StoredAges#NONE} after a failure, unless the replica has stopped */
+    private void useFiles(FileTask task, Consumer<StoredAges> next) {
+        isUsingFiles = true;
+        ReplicaId id = state.id();
         actor.pipeToSelf(
-                state.log().peek(active.baseOffset(), state.commitIndex()).thenApply(entries -> LogSlice.from(
-                                entries, active.baseOffset(), 1)
-                        .batches()
-                        .get(0)
-                        .maxTimestampMillis()),
-                (millis, failure) -> new Completed(() -> {
-                    isReadingFirstTimestamp = false;
-                    if (failure == null) {
-                        activeSegmentAge.onFirstTimestamp(active, millis, nowMillis);
-                        applyRetention(new PartitionControl.ApplyRetention(nowMillis));
+                CompletableFuture.supplyAsync(
+                        () -> {
+                            try {
+                                return task.run(disk.storageOf(id));
+                            } catch (IOException e) {
+                                throw new UncheckedIOException(e);
+                            }
+                        },
+                        producerState::runInChild),
+                (ages, failure) -> new Completed(() -> {
+                    isUsingFiles = false;
+                    if (state.isStopped()) {
+                        return;
+                    } else if (failure != null) {
+                        actor.getLog()
+                                .warn("{} cannot read or store the ages of its segments: {}", id, failure.toString());
                     }
+                    next.accept(failure == null ? ages : StoredAges.NONE);
                 }));
     }
 }

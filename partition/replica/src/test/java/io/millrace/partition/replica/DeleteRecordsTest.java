@@ -185,7 +185,7 @@ class DeleteRecordsTest {
             long bySize = segmentFiles();
             assertThat(bySize).isGreaterThan(1);
 
-            // The first segment that a replica finds is as old as its first record. Later ones age from a check.
+            // The first segment that a replica finds is as old as its newest record. Later ones age from a check.
             group.replica(1).tell(new PartitionControl.ApplyRetention(2_000_000));
             long segments = bySize + 1;
             Await.untilAsserted(() -> assertThat(segmentFiles()).isEqualTo(segments));

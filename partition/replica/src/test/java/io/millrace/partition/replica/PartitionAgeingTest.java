@@ -3,7 +3,9 @@ package io.millrace.partition.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.testkit.typed.javadsl.TestProbe;
 import io.millrace.partition.replica.api.CompactionPolicy;
+import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionSettings;
@@ -13,7 +15,10 @@ import io.millrace.partition.replica.api.SegmentPolicy;
 import io.millrace.partition.replica.compaction.CleanedLog;
 import io.millrace.partition.replica.compaction.CompactionCheck;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
+import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.raft.RaftFixtures;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.log.Retention;
@@ -39,6 +44,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Months in the life of a quiet partition, whose broker restarts every six days. The test sends the checks. */
 @Tag("slow")
@@ -171,6 +178,79 @@ class PartitionAgeingTest {
             start();
             assertThat(values()).contains("" + round).doesNotContain("x");
         }
+    }
+
+    /** A timestamp 12 days ahead stops being far ahead on day 11, so its record is expired only for a while. */
+    @ParameterizedTest
+    @ValueSource(longs = {12, 100_000})
+    void passiveReplicaExpiresAFutureTimestampOnTime(long daysAhead) {
+        group.changeAndOpen(new Retention(9 * DAY, Retention.UNLIMITED));
+        write("a=1", START + daysAhead * DAY);
+
+        ReplicaSummary summary = passivate();
+
+        assertThat(summary.retentionMillis()).isEqualTo(START + 9 * DAY + 1);
+        summary = passDays(summary, 9);
+        assertThat(summary.startOffset()).isZero();
+        assertThat(passDays(summary, 1).startOffset()).isEqualTo(1);
+    }
+
+    @Test
+    void passiveReplicaCompactsAFutureTimestampAfterTheMinimumLag() {
+        group.setCompaction(Optional.of(new CompactionPolicy(DAY, 9 * DAY, Long.MAX_VALUE, 0)));
+        write("a=1 a=2", START + 12 * DAY);
+
+        ReplicaSummary summary = passDays(passivate(), 8);
+
+        assertThat(summary.cleanupMillis()).isEqualTo(START + 9 * DAY);
+        passDays(summary, 1);
+        start();
+        assertThat(values()).containsExactly("2");
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {-1_000, 1_000})
+    void wakingDoesNotChangeTheAgeOfTheActiveSegment(long daysAhead) {
+        write("a=1", START);
+        passDays(passivate(), 7);
+        String second = activeSegment();
+
+        for (int day = 0; day < 3; day++) {
+            start();
+            write("a=1", START + daysAhead * DAY);
+            assertThat(passDays(passivate(), 1).cleanupMillis()).isEqualTo(START + 14 * DAY);
+        }
+
+        assertThat(activeSegment()).isEqualTo(second);
+    }
+
+    @Test
+    void brokerWhoseClockIsDaysAheadCompactsATombstoneOnlyOnce() {
+        group.setCompaction(Optional.of(new CompactionPolicy(DAY, 0, Long.MAX_VALUE, 0)));
+        write("kept=1 gone", START - 7 * DAY);
+        now.set(START + 3 * DAY);
+
+        group.passivate(new CompactionCheck(cleaner, START));
+
+        assertThat(cleaner.rounds()).isEqualTo(1);
+    }
+
+    @Test
+    void retentionIsNotDueWhileAnOpenTransactionBlocksIt() {
+        group.changeAndOpen(new Retention(DAY, Retention.UNLIMITED));
+        write("a=1", START);
+        RecordBatchBuilder open =
+                new RecordBatchBuilder(1_024, 256).transactional(7, (short) 0, RecordBatch.NO_SEQUENCE);
+        open.tryAppend(START, null, Bytes.utf8("open"), List.of());
+        TestProbe<PartitionReply> replies = KIT.createTestProbe();
+        group.tellAll(new PartitionCommand.Produce(
+                1, Payload.wrap(open.build().toByteArray()), 1, Payload.EMPTY, 1, replies.getRef()));
+        replies.expectMessageClass(PartitionReply.Produced.class, RaftFixtures.TIMEOUT);
+
+        ReplicaSummary summary = passDays(passivate(), 2);
+
+        assertThat(summary.startOffset()).isEqualTo(1);
+        assertThat(summary.retentionMillis()).isEqualTo(ReplicaSummary.NEVER);
     }
 
     /** Lets days pass. The replica runs only on those days on which its summary says that work is due. */

@@ -320,6 +320,27 @@ class PartitionCompactionTest {
         }
     }
 
+    @Test
+    void restartedFollowerOfAnIdlePartitionCompactsUnderARelaxedFlushPolicy() {
+        try (ReplicaGroup group = group(1, 2, 3)) {
+            group.reconfigure(FlushPolicy.OS, Retention.FOREVER, Optional.empty());
+            LeaderObserved leader = group.awaitLeader(0);
+            int leaderId = leader.replica().brokerId();
+            int follower = leaderId % 3 + 1;
+            write(group, leader, "a=1 a=2");
+            compact(group, leaderId, "1:a=2");
+            Await.until(
+                    "the follower has flushed all entries",
+                    () -> group.raftStatus(follower).durableIndex()
+                            == group.status(leaderId).lastIndex());
+
+            group.stop(follower);
+            group.start(follower);
+
+            compact(group, follower, "1:a=2");
+        }
+    }
+
     /** Waits for the rounds that a replica has queued, by compacting another partition with the same scheduler. */
     private void awaitQueuedRounds(ReplicaGroup group, int broker) {
         group.status(broker);
@@ -357,6 +378,10 @@ class PartitionCompactionTest {
                 group.raft(1).tell(RaftCommand.RollSegment.INSTANCE);
                 assertThat(scheduler.failingReplicas().get(group.id(1))).contains("disk-reserve");
             });
+
+            group.stop(1);
+            assertThat(scheduler.failingReplicas()).as("a stop repairs nothing").containsKey(group.id(1));
+            group.start(1);
 
             spareBytes.set(1 << 30);
             checkUntil(group, 1, () -> assertThat(scheduler.failingReplicas()).isEmpty());

@@ -33,7 +33,7 @@ public enum FileKind {
     JOURNAL_CURRENT("journal/CURRENT"),
     BROKER_JSON("broker\\.json"),
     /** The files whose contents a starting broker does not need. */
-    DISPOSABLE("lock|ballast|journal/(LOCK|LOG|LOG\\.old)|(native|snapshots)/.*|.*\\.tmp");
+    DISPOSABLE("lock|ballast|journal/(LOCK|LOG|LOG\\.old)|(native|snapshots)/.*|.*\\.tmp|(.*/)?segment-age-.*");
 
     private final Pattern path;
 

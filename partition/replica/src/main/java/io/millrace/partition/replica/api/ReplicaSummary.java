@@ -49,7 +49,8 @@ public record ReplicaSummary(
     public boolean isCleanupDue(long nowMillis, boolean isLeader, DiskSpace space) {
         return space == DiskSpace.NORMAL
                 ? cleanupMillis <= nowMillis || (isLeader && retentionMillis <= nowMillis)
-                : lowDiskMillis <= nowMillis;
+                : lowDiskMillis <= nowMillis
+                        || ((isLeader || !space.followersAcceptRecords()) && retentionMillis <= nowMillis);
     }
 
     public byte[] toBytes() {

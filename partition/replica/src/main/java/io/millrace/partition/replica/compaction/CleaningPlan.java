@@ -41,7 +41,10 @@ public record CleaningPlan(
      * @param stableIndex an index up to which the entries in the log's files are committed
      * @param stableOffset the last stable offset; the round takes no segment that reaches beyond it
      * @param aborted the aborted transactions from {@code logStartOffset} to {@code stableOffset}
+     * @param segments the log's segments, after {@link FutureTimestamps#applyTo}
      * @param nowMillis the cluster's time, which may be too early but must not be too late
+     * @param cleanerMillis see {@link LogCleaner.Control#nowMillis}. A round resets only the times of tombstones that
+     *     are far ahead of this clock, so a round for any others would be due for ever.
      */
     public static Optional<CleaningPlan> of(
             SegmentedLog log,
@@ -50,9 +53,9 @@ public record CleaningPlan(
             long logStartOffset,
             long stableOffset,
             AbortedTransactions aborted,
-            FutureTimestamps future,
-            long nowMillis) {
-        List<SegmentSummary> segments = future.applyTo(log.segments(), nowMillis);
+            List<SegmentSummary> segments,
+            long nowMillis,
+            long cleanerMillis) {
         Optional<CompactedLogSummary> compacted = log.compacted().summary();
         long cleanOffset = Math.max(
                 logStartOffset, compacted.map(CompactedLogSummary::cleanOffset).orElse(0L));
@@ -65,7 +68,7 @@ public record CleaningPlan(
             due = file.cleanOffset() < file.endOffset()
                     || file.oldestTombstoneMillis() <= tombstonesUntilMillis
                     || (file.oldestTombstoneMillis() != CompactedLog.NO_TOMBSTONES
-                            && FutureTimestamps.isFarAhead(file.oldestTombstoneMillis(), nowMillis))
+                            && FutureTimestamps.isFarAhead(file.oldestTombstoneMillis(), cleanerMillis))
                     || cleanBytes <= file.framesBytes() / 2;
         }
         long lastIndex = 0;

@@ -17,6 +17,8 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The queue of a broker's cleaning rounds. They run one at a time, in order, on a background thread that exists only
@@ -48,7 +50,10 @@ public final class CompactionScheduler {
     private final LongAdder rounds = new LongAdder();
     private final LongAdder bytes = new LongAdder();
     private final LongAdder failures = new LongAdder();
-    /** Each running replica maintains its own entry. */
+    /** The result of the task that the thread has started last. */
+    private volatile @Nullable CompletableFuture<?> started;
+
+    /** Each replica maintains its own entry, which stays while the replica is stopped. */
     final Map<ReplicaId, String> errors = new ConcurrentHashMap<>();
 
     /**
@@ -85,6 +90,7 @@ public final class CompactionScheduler {
     private CompletableFuture<Boolean> submit(Task task) {
         CompletableFuture<Boolean> result = new CompletableFuture<>();
         thread.execute(() -> {
+            started = result;
             try {
                 result.complete(!result.isCancelled() && task.run(result));
             } catch (EntriesUnavailableException | CancellationException obsolete) {
@@ -108,6 +114,15 @@ public final class CompactionScheduler {
         return installed;
     }
 
+    /** Returns whether the task with this result has left the queue, and has neither ended nor been cancelled. */
+    boolean isRunning(CompletableFuture<?> result) {
+        return result.equals(started) && !result.isDone();
+    }
+
+    long latestMillis() {
+        return latestMillis.getAsLong();
+    }
+
     /** Returns the number of completed rounds. */
     public long rounds() {
         return rounds.sum();
@@ -128,10 +143,13 @@ public final class CompactionScheduler {
         return Map.copyOf(errors);
     }
 
+    /** Forgets the errors of the replicas that this broker no longer hosts. */
+    public void retainErrors(Predicate<ReplicaId> isHosted) {
+        errors.keySet().removeIf(isHosted.negate());
+    }
+
     private final class Throttle implements LogCleaner.Control {
         private final CompletableFuture<?> result;
-        /** The time before which the bytes so far exceed the rate. */
-
         /** A slow phase earns only a short burst. */
         private final TokenBucket bucket = new TokenBucket(
                         settings.bytesPerSecond(), Duration.ofNanos(PAUSE_NANOS_MAX), System::nanoTime)

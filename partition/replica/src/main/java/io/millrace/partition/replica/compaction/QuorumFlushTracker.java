@@ -13,10 +13,22 @@ public final class QuorumFlushTracker {
     private long committedIndex;
 
     public void onAppended(Entry entry, long commitIndex) {
-        if (entry.type() == EntryType.NOOP || entry.type() == EntryType.TRUNCATE_PREFIX) {
+        if (isAlwaysFlushed(entry)) {
             committedIndex = index(commitIndex);
             latestIndex = entry.index();
         }
+    }
+
+    /** Takes account of a committed entry that may have been appended before the replica started. */
+    void onCommittedEntryRead(Entry entry) {
+        if (isAlwaysFlushed(entry)) {
+            committedIndex = Math.max(committedIndex, entry.index());
+            latestIndex = Math.max(latestIndex, entry.index());
+        }
+    }
+
+    private static boolean isAlwaysFlushed(Entry entry) {
+        return entry.type() == EntryType.NOOP || entry.type() == EntryType.TRUNCATE_PREFIX;
     }
 
     public void onTruncated(long fromIndex) {
@@ -25,7 +37,7 @@ public final class QuorumFlushTracker {
         }
     }
 
-    /** Returns the bound, or 0 if no such entry has been committed since the replica started. */
+    /** Returns the bound, or 0 if no such entry is known to be committed. */
     public long index(long commitIndex) {
         return latestIndex <= commitIndex ? latestIndex : committedIndex;
     }

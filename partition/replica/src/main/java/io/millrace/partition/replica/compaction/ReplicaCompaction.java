@@ -11,12 +11,16 @@ import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.SegmentedLog;
+import io.millrace.raft.log.cache.ReplicaLog;
 import io.millrace.raft.log.cache.ReplicaLog.StableFiles;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
+import io.millrace.raft.model.Entry;
 import io.millrace.raft.runtime.RaftCommand;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongFunction;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +44,10 @@ public final class ReplicaCompaction {
 
         /** On a leader, makes {@link #quorumFlushedIndex} reach the commit index on all replicas soon. */
         void requestQuorumFlush();
+
+        QuorumFlushTracker quorumFlush();
+
+        ReplicaLog log();
 
         long logStartOffset();
 
@@ -69,6 +77,9 @@ public final class ReplicaCompaction {
     /** The outcome of background work, which the replica's actor must pass to {@link #onFinished}. */
     public record Finished(boolean changed, @Nullable Throwable failure) implements ReplicaMessage {}
 
+    /** A committed entry, or none after a failure, which the replica's actor must pass to {@link #onEntryRead}. */
+    public record EntryRead(List<Entry> entries) implements ReplicaMessage {}
+
     private final ActorContext<ReplicaMessage> actor;
     private final Replica replica;
     private final ActorRef<RaftCommand> raft;
@@ -81,6 +92,8 @@ public final class ReplicaCompaction {
     private long observedIndex;
     /** The latest observed offset whose markers a majority has fsynced. */
     private long flushedStableOffset;
+
+    private boolean isReadingEntry;
 
     public ReplicaCompaction(
             ActorContext<ReplicaMessage> actor, Replica replica, ActorRef<RaftCommand> raft, Disk disk) {
@@ -109,6 +122,7 @@ public final class ReplicaCompaction {
                 .ifPresent(index -> raft.tell(new RaftCommand.TruncatePrefix(index)));
         if (replica.compactionPolicy().isPresent()) {
             replica.requestQuorumFlush();
+            recoverQuorumFlush();
         }
         // The files may come from a replica that advanced its log start offset on its own, because its disk was full.
         replica.skipRecordsThatAreNotStored();
@@ -119,7 +133,8 @@ public final class ReplicaCompaction {
             await(check.scheduler().delete(log, unneededOffset()));
         } else {
             long stableIndex = Math.min(files.stableIndex(), replica.quorumFlushedIndex());
-            plan(log, stableIndex, updateFlushedStableOffset(), disk.space(), check.nowMillis())
+            planner(log, stableIndex, updateFlushedStableOffset(), disk.space(), check.nowMillis())
+                    .apply(check.nowMillis())
                     .ifPresentOrElse(
                             plan -> await(check.scheduler().clean(log, plan.with(replica.seal()))),
                             () -> publishError(null));
@@ -141,6 +156,27 @@ public final class ReplicaCompaction {
                 replica.lastStableOffset(), observedIndex <= flushedIndex ? observedStableOffset : flushedStableOffset);
     }
 
+    /**
+     * Reads the last committed entry, unless the replica has seen a quorum flush since it started. The leader of an
+     * idle partition has ended the log with one, and does not write another for a follower that has restarted.
+     */
+    private void recoverQuorumFlush() {
+        long index = replica.commitIndex();
+        if (replica.quorumFlushedIndex() == 0
+                && !isReadingEntry
+                && index >= replica.log().firstIndex()) {
+            isReadingEntry = true;
+            actor.pipeToSelf(
+                    replica.log().read(index, index, 1),
+                    (entries, failure) -> new EntryRead(failure == null ? entries : List.of()));
+        }
+    }
+
+    public void onEntryRead(EntryRead read) {
+        isReadingEntry = false;
+        read.entries().forEach(replica.quorumFlush()::onCommittedEntryRead);
+    }
+
     private long unneededOffset() {
         return Math.max(replica.logStartOffset(), replica.evictedOffset());
     }
@@ -152,11 +188,14 @@ public final class ReplicaCompaction {
                 .isPresent();
     }
 
-    private Optional<CleaningPlan> plan(
+    /** Returns the round that is due at a given time. Which times count as far ahead is decided now. */
+    private LongFunction<Optional<CleaningPlan>> planner(
             SegmentedLog log, long stableIndex, long lastStableOffset, DiskSpace space, long nowMillis) {
         long startOffset = replica.logStartOffset();
         long stableOffset = Math.min(lastStableOffset, replica.seal().checkpointOffset());
-        return replica.compactionPolicy()
+        long cleanerMillis =
+                lastCheck == null ? nowMillis : lastCheck.scheduler().latestMillis();
+        return millis -> replica.compactionPolicy()
                 .map(policy -> space == DiskSpace.NORMAL ? policy : policy.withoutDirtyRatio())
                 .flatMap(policy -> CleaningPlan.of(
                         log,
@@ -165,12 +204,21 @@ public final class ReplicaCompaction {
                         startOffset,
                         stableOffset,
                         replica.transactions().orElseThrow().aborted(startOffset, stableOffset),
-                        replica.futureTimestamps(),
-                        nowMillis));
+                        replica.futureTimestamps().applyTo(log.segments(), nowMillis),
+                        millis,
+                        cleanerMillis));
     }
 
-    /** Returns a test of whether a check at a given time would find work, if the log does not change. */
-    public LongPredicate hasWorkAt(DiskSpace space) {
+    /** Returns whether the cleaner's thread works on this replica now. A round that is only queued does not count. */
+    public boolean isCleaning() {
+        return work != null && lastCheck != null && lastCheck.scheduler().isRunning(work);
+    }
+
+    /**
+     * Returns a test of whether a check at a given time would find work, if the log does not change. Once the test
+     * holds, it holds for all later times.
+     */
+    public LongPredicate hasWorkAt(DiskSpace space, long nowMillis) {
         SegmentedLog log = replica.stableFiles().map(StableFiles::log).orElse(null);
         long index = replica.commitIndex();
         if (log == null
@@ -179,8 +227,8 @@ public final class ReplicaCompaction {
                 || CleaningPlan.lastReplacedIndex(log, index).isPresent()) {
             return millis -> true;
         }
-        return millis ->
-                plan(log, index, replica.lastStableOffset(), space, millis).isPresent();
+        var planner = planner(log, index, replica.lastStableOffset(), space, nowMillis);
+        return millis -> planner.apply(millis).isPresent();
     }
 
     private void await(CompletableFuture<Boolean> started) {
@@ -192,7 +240,9 @@ public final class ReplicaCompaction {
         boolean wasCancelled = work != null && work.isCancelled();
         work = null;
         Throwable failure = finished.failure();
-        publishError(wasCancelled ? null : failure);
+        if (!wasCancelled && (finished.changed() || failure != null)) {
+            publishError(failure);
+        }
         if (finished.changed() && lastCheck != null) {
             onCheck(lastCheck);
         } else if (failure != null && !wasCancelled) {
@@ -203,7 +253,6 @@ public final class ReplicaCompaction {
 
     /** Cancels the queued or running round. Call this when the policy changes or the replica stops. */
     public void cancel() {
-        publishError(null);
         if (work != null) {
             work.cancel(false);
         }

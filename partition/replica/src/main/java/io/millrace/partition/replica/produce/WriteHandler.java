@@ -2,6 +2,8 @@ package io.millrace.partition.replica.produce;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.partition.memory.ResumeGuard;
+import io.millrace.partition.memory.ResumeGuards;
 import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.metrics.PublishedOffsets;
 import io.millrace.partition.metrics.ReplicaMetrics;
@@ -100,7 +102,8 @@ public final class WriteHandler {
     private final LoadMeter load;
     private final ProposalBatcher proposals;
     private final AdmissionSequencer sequencer = new AdmissionSequencer();
-    private final ResumeGuard resumeGuard = new ResumeGuard();
+    private final ResumeGuards resumeGuards;
+    private final ResumeGuard resumeGuard;
 
     private final WriteFence fence;
     private long nextOffset;
@@ -120,7 +123,10 @@ public final class WriteHandler {
             Disk disk,
             ReplicaMetrics metrics,
             LoadMeter load,
-            Supplier<ClusterRole> clusterRole) {
+            Supplier<ClusterRole> clusterRole,
+            ResumeGuards resumeGuards) {
+        this.resumeGuards = resumeGuards;
+        this.resumeGuard = resumeGuards.take(replica.id());
         this.fence = new WriteFence(clusterRole, load::seal);
         this.replica = replica;
         this.settings = settings;
@@ -369,6 +375,11 @@ public final class WriteHandler {
         proposals.abandonAll(WriteHandler::respondOutcomeUnknown, produce -> produce.replyTo()
                 .tell(new PartitionReply.ReplicaFailed(produce.requestId(), reason)));
         reportQueuedBytes();
+    }
+
+    /** Called when the replica's actor has terminated. */
+    public void close() {
+        resumeGuards.release(replica.id(), resumeGuard);
     }
 
     /** Updates the queued bytes metric. Must be called whenever requests may have left the queue. */

@@ -26,7 +26,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,6 +41,9 @@ public final class ProducerStateManager {
 
     /** The completion of a disk operation. */
     public sealed interface Event extends ReplicaMessage {}
+
+    /** The start of the log has been read, and no snapshot is being written. */
+    private record ReadyToLoad(int generation, long lastIndex, Optional<Snapshot> logStart) implements Event {}
 
     private record Loaded(
             int generation, ProducerSnapshotStore.@Nullable Snapshot snapshot, @Nullable Throwable failure)
@@ -68,7 +70,6 @@ public final class ProducerStateManager {
     private final ReplicaId id;
     private final Optional<DedupBounds> bounds;
     private final Disk disk;
-    private final Executor blocking;
     /** The log bytes between snapshots, which roughly bounds the replay after a restart. */
     private final long snapshotBytes;
 
@@ -100,7 +101,6 @@ public final class ProducerStateManager {
      * Creates the manager for one replica.
      *
      * @param bounds the limits of content deduplication, or empty if it is off
-     * @param blocking the executor for disk I/O
      * @param snapshotBytes the log bytes between two snapshots
      */
     public ProducerStateManager(
@@ -108,14 +108,12 @@ public final class ProducerStateManager {
             ReplicaId id,
             Optional<DedupBounds> bounds,
             Disk disk,
-            Executor blocking,
             long snapshotBytes,
             Listener listener) {
         this.actor = actor;
         this.id = id;
         this.bounds = bounds;
         this.disk = disk;
-        this.blocking = blocking;
         this.snapshotBytes = snapshotBytes;
         this.listener = listener;
     }
@@ -226,7 +224,11 @@ public final class ProducerStateManager {
 
     /** Handles an event that this class sent to the actor. */
     public void on(Event event) {
-        if (event instanceof Loaded loaded) {
+        if (event instanceof ReadyToLoad ready) {
+            if (ready.generation() == generation) {
+                onReadyToLoad(ready);
+            }
+        } else if (event instanceof Loaded loaded) {
             if (loaded.generation() == generation) {
                 onLoaded(loaded);
             }
@@ -246,9 +248,17 @@ public final class ProducerStateManager {
         int requestGeneration = generation;
         actor.pipeToSelf(
                 saving.handle((done, failure) -> lastIndex)
-                        .thenCombineAsync(
-                                logStart, (last, start) -> snapshots().latest(stateAtLogStart(start), last), blocking),
-                (snapshot, failure) -> new Loaded(requestGeneration, snapshot, failure));
+                        .thenCombine(logStart, (last, start) -> new ReadyToLoad(requestGeneration, last, start)),
+                (ready, failure) -> failure == null ? ready : new Loaded(requestGeneration, null, failure));
+    }
+
+    /** Loading creates the directory and deletes files, so it must not outlive the replica. */
+    private void onReadyToLoad(ReadyToLoad ready) {
+        actor.pipeToSelf(
+                CompletableFuture.supplyAsync(
+                        () -> snapshots().latest(stateAtLogStart(ready.logStart()), ready.lastIndex()),
+                        this::runInChild),
+                (snapshot, failure) -> new Loaded(ready.generation(), snapshot, failure));
     }
 
     private void onLoaded(Loaded loaded) {

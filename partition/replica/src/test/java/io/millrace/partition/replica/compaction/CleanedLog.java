@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.producer.AbortedTransactions;
 import io.millrace.partition.replica.api.CompactionPolicy;
-import io.millrace.partition.replica.api.FutureTimestamps;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.RecordBatch;
@@ -118,7 +117,8 @@ public final class CleanedLog implements LogCleaner.Control {
                 logStartOffset,
                 Long.MAX_VALUE,
                 AbortedTransactions.NONE,
-                FutureTimestamps.NONE,
+                log.segments(),
+                nowMillis,
                 nowMillis);
     }
 

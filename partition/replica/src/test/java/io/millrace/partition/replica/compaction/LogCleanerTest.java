@@ -381,8 +381,11 @@ class LogCleanerTest {
         CompletableFuture<Boolean> next =
                 scheduler.clean(small.log, small.plan().orElseThrow());
         Await.until("the slow round has started", () -> scheduler.bytes() > 0);
+        assertThat(scheduler.isRunning(slow)).isTrue();
+        assertThat(scheduler.isRunning(next)).as("a queued round").isFalse();
         slow.cancel(false);
         assertThat(next.join()).isTrue();
+        assertThat(scheduler.isRunning(next)).as("a finished round").isFalse();
         assertThatThrownBy(slow::join).isInstanceOf(CancellationException.class);
         assertThat(partition.storage.list()).noneMatch(name -> name.contains("compacted"));
     }

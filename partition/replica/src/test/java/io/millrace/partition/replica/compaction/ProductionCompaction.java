@@ -6,7 +6,6 @@ import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.producer.WriteVerdict;
 import io.millrace.partition.replica.api.CompactionPolicy;
-import io.millrace.partition.replica.api.FutureTimestamps;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.sim.model.Compaction;
@@ -34,7 +33,8 @@ final class ProductionCompaction implements Compaction {
                                 logStartOffset,
                                 Long.MAX_VALUE,
                                 AbortedTransactions.NONE,
-                                FutureTimestamps.NONE,
+                                log.segments(),
+                                nowMillis.getAsLong(),
                                 nowMillis.getAsLong())
                         .map(plan -> new PlannedRound(log, plan, nowMillis));
             }

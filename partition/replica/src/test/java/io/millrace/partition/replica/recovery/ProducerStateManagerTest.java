@@ -14,6 +14,7 @@ import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.routing.MemberId;
 import io.millrace.testing.Await;
+import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.util.concurrent.CompletableFuture;
@@ -35,15 +36,16 @@ class ProducerStateManagerTest {
         KIT.shutdownTestKit();
     }
 
-    /** Returns a disk on which creating a producer state snapshot blocks until the test releases it. */
-    private Disk diskWithBlockingSnapshots() {
+    /** Returns a disk on which an operation on a producer state snapshot blocks until the test releases it. */
+    private Disk diskWithBlockingSnapshots(String operation) {
         return new Disk() {
             @Override
             public Storage storageOf(MemberId replica) {
                 Storage storage = disk.storageOf(replica);
                 return (Storage) Proxy.newProxyInstance(
                         Storage.class.getClassLoader(), new Class<?>[] {Storage.class}, (proxy, method, arguments) -> {
-                            if (method.getName().equals("create") && ((String) arguments[0]).startsWith("producers-")) {
+                            if (method.getName().equals(operation)
+                                    && ((String) arguments[0]).startsWith("producers-")) {
                                 writeStarted.countDown();
                                 writeReleased.await();
                             }
@@ -72,12 +74,27 @@ class ProducerStateManagerTest {
         };
     }
 
+    /** Loading creates the replica's directory, and deletes the snapshots that are ahead of the log. */
+    @Test
+    void replicaDoesNotTerminateWhileItLoadsItsSnapshot() throws IOException, InterruptedException {
+        disk.storage.create("producers-00000000000000000009.snapshot").close();
+        ReplicaGroup group = new ReplicaGroup(
+                KIT,
+                broker -> diskWithBlockingSnapshots("delete"),
+                ReplicaGroup.STABLE_RAFT,
+                2,
+                PartitionSettings.DEFAULT,
+                1);
+
+        assertStopWaitsForTheDisk(group);
+    }
+
     /** Regression test: snapshot files appeared after the replica's directory had been deleted. */
     @Test
     void replicaDoesNotTerminateBeforeItsSnapshotIsWritten() throws InterruptedException {
         ReplicaGroup group = new ReplicaGroup(
                 KIT,
-                broker -> diskWithBlockingSnapshots(),
+                broker -> diskWithBlockingSnapshots("create"),
                 ReplicaGroup.STABLE_RAFT,
                 1,
                 PartitionSettings.DEFAULT,
@@ -87,6 +104,11 @@ class ProducerStateManagerTest {
         for (int i = 0; i < 10; i++) {
             group.produce(leader, "value " + i);
         }
+        assertStopWaitsForTheDisk(group);
+        assertThat(disk.storage.list()).anyMatch(name -> name.startsWith("producers-"));
+    }
+
+    private void assertStopWaitsForTheDisk(ReplicaGroup group) throws InterruptedException {
         assertThat(writeStarted.await(RaftFixtures.TIMEOUT.toSeconds(), TimeUnit.SECONDS))
                 .isTrue();
 
@@ -95,6 +117,5 @@ class ProducerStateManagerTest {
         assertThatThrownBy(() -> closing.get(200, TimeUnit.MILLISECONDS)).isInstanceOf(TimeoutException.class);
         writeReleased.countDown();
         closing.join();
-        assertThat(disk.storage.list()).anyMatch(name -> name.startsWith("producers-"));
     }
 }

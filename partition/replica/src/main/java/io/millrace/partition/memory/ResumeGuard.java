@@ -1,4 +1,4 @@
-package io.millrace.partition.replica.produce;
+package io.millrace.partition.memory;
 
 import io.millrace.partition.producer.ProducerBatch;
 import java.util.HashMap;
@@ -11,7 +11,7 @@ import java.util.concurrent.TimeUnit;
  * <p>The first batch may still be in flight to the old leader. To the new leader, the second one then looks like that of
  * an expired producer. So a new leader rejects such a batch once. Clients retry a batch only after all earlier ones.
  */
-final class ResumeGuard {
+public final class ResumeGuard {
     /** The default {@code delivery.timeout.ms}, after which a client has given up on the first batch. */
     static final long WINDOW_NANOS = TimeUnit.MINUTES.toNanos(2);
 
@@ -29,13 +29,22 @@ final class ResumeGuard {
 
     private long windowEndNanos;
 
-    void onLeaderReady(long term, long nowNanos) {
-        rejected.clear();
+    private long ledTerm;
+
+    boolean expectsRetry() {
+        return !rejected.isEmpty();
+    }
+
+    public void onLeaderReady(long term, long nowNanos) {
+        if (term != ledTerm + 1) {
+            rejected.clear(); // The retry of a first batch may be in flight to a leader of the terms in between.
+        }
+        ledTerm = term;
         windowEndNanos = term == 1 ? nowNanos : nowNanos + WINDOW_NANOS;
     }
 
     /** Returns whether an unknown producer may continue with this batch. */
-    boolean admits(ProducerBatch batch, long nowNanos) {
+    public boolean admits(ProducerBatch batch, long nowNanos) {
         if (rejected.remove(batch) != null || nowNanos - windowEndNanos >= 0) {
             return true;
         }

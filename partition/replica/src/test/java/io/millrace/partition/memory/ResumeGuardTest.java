@@ -1,4 +1,4 @@
-package io.millrace.partition.replica.produce;
+package io.millrace.partition.memory;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -9,6 +9,16 @@ class ResumeGuardTest {
     private static final ProducerBatch BATCH = new ProducerBatch(7, (short) 0, 5, 1);
 
     private final ResumeGuard guard = new ResumeGuard();
+
+    @Test
+    void rejectionCountsUnlessAnotherBrokerMayHaveLedSince() {
+        guard.onLeaderReady(2, 0);
+        assertThat(guard.admits(BATCH, 0)).isFalse();
+        guard.onLeaderReady(4, 0);
+        assertThat(guard.admits(BATCH, 0)).isFalse();
+        guard.onLeaderReady(5, 0);
+        assertThat(guard.admits(BATCH, 0)).isTrue();
+    }
 
     @Test
     void firstLeaderAdmitsAtOnce() {
