@@ -24,15 +24,14 @@ final class IdleDetector {
 
     /** Returns whether the replica knows all that a summary contains, and nothing is about to change that. */
     boolean canSummarize() {
-        return state.isLogStartOffsetKnown() && state.transactions().isPresent() && !retention.isBusy();
+        return state.isLogStartOffsetKnown() && state.transactions().isPresent() && !retention.isBusy() && !compaction.isCleaning();
     }
 
     /** @param nowMillis the cluster's time, or 0 if that is unknown, in which case nothing is due */
     boolean isCleanupDue(long nowMillis, DiskSpace space) {
         boolean decidesRetention = state.isLeader() || space != DiskSpace.NORMAL;
         return nowMillis > 0
-                && ((decidesRetention && retention.expiresAt(space).test(nowMillis))
-                        || cleansAt(space).test(nowMillis));
+&& ((decidesRetention && retention.expiresAt(space, nowMillis).test(nowMillis)) || cleansAt(space, nowMillis).test(nowMillis));
     }
 
     /**
@@ -40,15 +39,17 @@ final class IdleDetector {
      * state.
      */
     Function<IdleState, ReplicaSummary> summarize(long nowMillis) {
+        retention.updateAges(nowMillis);
         long startOffset = state.logStartOffset();
         long endOffset = state.offsets().highWatermark();
         long lastStableOffset = state.lastStableOffset();
         int openTransactions = state.openTransactions();
         long sizeBytes = state.log().sizeBytes();
         long settings = state.spec().cleanupSettings();
-        long retentionMillis = firstTime(nowMillis, retention.expiresAt(DiskSpace.NORMAL));
-        long cleanupMillis = firstTime(nowMillis, cleansAt(DiskSpace.NORMAL));
-        long lowDiskMillis = firstTime(nowMillis, cleansAt(DiskSpace.LOW).or(retention.expiresAt(DiskSpace.LOW)));
+        long retentionMillis = firstTime(nowMillis, retention.expiresAt(DiskSpace.NORMAL, nowMillis));
+        long cleanupMillis = firstTime(nowMillis, cleansAt(DiskSpace.NORMAL, nowMillis));
+        long lowDiskMillis = firstTime(
+                nowMillis, cleansAt(DiskSpace.LOW, nowMillis).or(retention.expiresAt(DiskSpace.LOW, nowMillis)));
         return raft -> new ReplicaSummary(
                 raft,
                 startOffset,
@@ -62,8 +63,8 @@ final class IdleDetector {
                 lowDiskMillis);
     }
 
-    private LongPredicate cleansAt(DiskSpace space) {
-        return retention.changesSegmentsAt(space).or(compaction.hasWorkAt(space));
+    private LongPredicate cleansAt(DiskSpace space, long nowMillis) {
+        return retention.changesSegmentsAt(space).or(compaction.hasWorkAt(space, nowMillis));
     }
 
     /** Bisects the time with the rules that do the work, so that the deadlines need no second copy of those rules. */

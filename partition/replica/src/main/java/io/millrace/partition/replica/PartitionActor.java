@@ -3,7 +3,6 @@ package io.millrace.partition.replica;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.ChildFailed;
-import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.PostStop;
 import akka.actor.typed.Terminated;
 import akka.actor.typed.eventstream.EventStream;
@@ -53,14 +52,12 @@ import io.millrace.raft.membership.Membership;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.runtime.RaftActor;
 import io.millrace.raft.runtime.RaftCommand;
-import io.millrace.raft.runtime.RaftContext;
 import io.millrace.raft.runtime.RaftEvent;
 import io.millrace.raft.runtime.RaftGroup;
 import io.millrace.raft.runtime.StorageFailure;
 import io.millrace.raft.snapshot.StateMachine;
 import java.util.Optional;
 import java.util.TreeSet;
-import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -161,11 +158,9 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 actor, spec, context, () -> new PartitionStateMachine(spec.dedup(), logStartOffset.get())
                         .withManifest(manifest.get()));
 
-        Executor logDispatcher =
-                actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(RaftContext.LOG_DISPATCHER));
         long snapshotIntervalBytes = Math.max(1, context.log().segmentBytes() / PRODUCER_SNAPSHOTS_PER_SEGMENT);
         this.producerState = new ProducerStateManager(
-                actor, spec.id(), spec.dedup(), disk, logDispatcher, snapshotIntervalBytes, new ProducerStateOwner());
+                actor, spec.id(), spec.dedup(), disk, snapshotIntervalBytes, new ProducerStateOwner());
         this.state = new ReplicaState(
                 spec,
                 raft,
@@ -183,7 +178,16 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         this.evictor = new ProducerEvictor(actor.getSelf(), state, raft, producerState, admission, context);
         this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), owner, context.ledPartitions());
         this.writes = new WriteHandler(
-                state, settings, timers, raft, admission, disk, context.metrics(), leadership.load(), clusterRole);
+                state,
+                settings,
+                timers,
+                raft,
+                admission,
+                disk,
+                context.metrics(),
+                leadership.load(),
+                clusterRole,
+                context.producerMemory().resumeGuards());
         this.reads = new ReadHandler(
                 actor, timers, context.monotonicMillis(), spec.id(), settings, state, leadership.load());
         this.retention = new RetentionEnforcer(actor, state, raft, producerState, disk);
@@ -221,6 +225,9 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     }
 
     private void onFrequentCheck(FrequentCheck frequent) {
+if (compaction.isCleaning()) {
+owner.onUsed(); // After a stop, the round would start from its beginning.
+}
         retention.applyRetention(
                 new PartitionControl.ApplyRetention(frequent.check().nowMillis()));
         compaction.onCheck(frequent.check());
@@ -281,6 +288,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(PartitionControl.ApplyRetention.class, withLatestSpec(retention::applyRetention))
                 .onMessage(RetentionEnforcer.Completed.class, withLatestSpec(done -> done.handler()
                         .run()))
+                .onMessage(ReplicaCompaction.EntryRead.class, handle(compaction::onEntryRead))
                 .onMessage(CompactionCheck.class, withLatestSpec(compaction::onCheck))
                 .onMessage(FrequentCheck.class, withLatestSpec(this::onFrequentCheck))
                 .onMessage(TieringCheck.class, withLatestSpec(tiering::onCheck))
@@ -302,6 +310,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                     state.stopServing();
                     leadership.withdrawLoad();
                     evictor.close();
+                    writes.close();
                     compaction.cancel();
                     tiering.abandon();
                     return this;
