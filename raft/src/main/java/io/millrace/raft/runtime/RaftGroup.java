@@ -21,6 +21,7 @@ import java.util.function.Supplier;
  * @param offsets reads the offsets from this group's entries
  * @param stateMachines creates empty state machines for building snapshots
  * @param recordsUseReserve tests whether the payload of a {@code DATA} entry may use the disk reserve
+ * @param onCatchUp runs on the member's thread whenever it has sent or received a part of what a lagging member lacks
  */
 public record RaftGroup(
         MemberId id,
@@ -30,7 +31,7 @@ public record RaftGroup(
         OffsetReader offsets,
         Supplier<StateMachine> stateMachines,
         DerivedFiles derivedFiles,
-        Predicate<Payload> recordsUseReserve) {
+        Predicate<Payload> recordsUseReserve, Runnable onCatchUp) {
 
     /** The files that the owner of the group computes from the log and keeps in the log's directory. */
     @FunctionalInterface
@@ -55,7 +56,7 @@ public record RaftGroup(
                 offsets,
                 stateMachines,
                 storage -> {},
-                records -> false);
+                records -> false, () -> {});
     }
 
     NodeId self() {

@@ -92,6 +92,7 @@ final class RaftMember {
     private final ElectionPermit electionPermit;
     private final SnapshotSender snapshots;
     private final LogSender sender;
+private final CatchUpProgress catchUp = new CatchUpProgress();
     private final IsrTracker isrTracker = new IsrTracker();
 
     /** Null unless this member leads. */
@@ -409,7 +410,10 @@ final class RaftMember {
             followerMayJoin = inSyncSet.onAccepted(message.from().value());
         }
         Message accepted = dropEntriesWithoutSpace(message);
-        return filter.isConsistent(accepted) ? step(new Input.Received(accepted)) : none();
+        if (catchUp.isShownBy(message, core.commitIndex())) {
+group.onCatchUp().run();
+}
+return filter.isConsistent(accepted) ? step(new Input.Received(accepted)) : none();
     }
 
     /**
@@ -447,6 +451,7 @@ final class RaftMember {
             }
             return step(new Input.Durable(durable.epoch(), durable.position()));
         } else if (event instanceof LogWriter.ChunkStored stored) {
+group.onCatchUp().run();
             return step(new Input.ChunkStored(
                     stored.received().bytes(), stored.received().endOffset()));
         } else if (event instanceof LogWriter.PrefixTruncated truncated) {

@@ -162,6 +162,74 @@ class PassivationTest {
         assertThat(offsets(OffsetSpec.latest())).containsOnly(2L);
     }
 
+    /** The partitions would never passivate by themselves, and each has something that once prevented its stop. */
+    @Test
+    void futureTimestampsAndOpenTransactionsLockNoPartitionOut() throws Exception {
+        create("pinned", 2 * ACTIVE_MAX, Map.of("message.timestamp.after.max.ms", "" + Long.MAX_VALUE));
+        long nextYear = System.currentTimeMillis() + Duration.ofDays(365).toMillis();
+        Map<String, Object> settings = Map.of("bootstrap.servers", cluster.addresses(), "transactional.id", "open", "transaction.timeout.ms", 600_000);
+        run("broker", "config", "set", "--all", "passivation.idle-time=1h");
+        try (var hostile = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+            try {
+                hostile.initTransactions();
+                hostile.beginTransaction();
+                for (TopicPartition to : partitions) {
+                    hostile.send(new ProducerRecord<>(topic, to.partition(), nextYear, "key", "future")).get();
+                }
+                writeToAll("ordinary");
+                assertThat(metric(1, "replica_evictions_total")).isPositive();
+            } finally {
+                run("broker", "config", "set", "--all", "passivation.idle-time=300ms");
+            }
+            awaitPassive(BROKERS);
+            try (var committed = consumer(Map.of("isolation.level", "read_committed"))) {
+                assertThat(committed.endOffsets(partitions).values()).containsOnly(0L);
+                hostile.commitTransaction();
+                assertThat(read(committed, 2 * partitions.size())).containsOnly("future", "ordinary");
+            }
+        }
+    }
+
+    @Test
+    void brokerWithAFullDiskNeitherLeadsNorKeepsTheOthersRunning() throws Exception {
+        create("full", 40, Map.of());
+        writeToAll("before");
+        awaitPassive(BROKERS);
+        cluster.kill(3);
+        cluster.start(3, "-Dmillrace.disk-reserve=" + 4 * cluster.dataOf(3).toFile().getUsableSpace());
+        try {
+            cluster.awaitReady(3);
+            awaitPassive(BROKERS);
+            int logged = cluster.log(3).length();
+            for (TopicPartition to : partitions) {
+                producer.send(new ProducerRecord<>(topic, to.partition(), "key", "while full")).get();
+            }
+            awaitPassive(List.of(1, 2));
+            assertThat(cluster.log(3).substring(logged)).doesNotContainPattern(topic + "-\\S+ is LEADER");
+            try (var consumer = consumer()) {
+                assertThat(read(consumer, 2 * partitions.size())).containsOnly("before", "while full");
+            }
+        } finally {
+            cluster.kill(3);
+            cluster.startAll(List.of(3));
+        }
+        Await.until("broker 3 has caught up", () -> filesWith(3, "while full").size() == partitions.size());
+    }
+
+    @Test
+    void topicsAreDeletedSilentlyWhileTheyPassivate() throws Exception {
+        List<Integer> logged = BROKERS.stream().map(id -> cluster.log(id).length()).toList();
+        for (int round = 0; round < 3; round++) {
+            create("deleted" + round, 2 * ACTIVE_MAX, Map.of());
+            writeToAll("value");
+            long passive = metric(1, "replicas_passive");
+            Await.until("more replicas passivate", () -> metric(1, "replicas_passive") >= Math.min(passive + 1, partitions.size()));
+            deleteTopic();
+        }
+        create("kept", 1, Map.of());
+        BROKERS.forEach(id -> assertThat(cluster.log(id).substring(logged.get(id - 1))).doesNotContain("\tat ", "ERROR"));
+    }
+
     @Test
     void retentionWakesAtItsDeadlineAndAfterAChangeOfSettings() throws Exception {
         create("expiring", 1, Map.of());

@@ -365,4 +365,14 @@ class SettingsLoaderTest {
         assertThat(SettingsLoader.load(Optional.empty(), Map.of(), Map.of()).kafkaProduceBytesMax())
                 .isEqualTo(48 << 20);
     }
+
+    @Test
+    void brokerWithFewReplicasPassivatesOnlyWithAnExplicitIdleTime() {
+        PassivationSettings defaults = load(Map.of()).passivation();
+        PassivationSettings explicit = load(Map.of("millrace.passivation.idle-time", "5 minutes")).passivation();
+
+        assertThat(defaults.idleTimeFor(1_000)).isEmpty();
+        assertThat(defaults.idleTimeFor(1_001)).contains(Duration.ofMinutes(5));
+        assertThat(explicit.idleTimeFor(1)).contains(Duration.ofMinutes(5));
+    }
 }

@@ -220,7 +220,7 @@ final class HealthCheck {
                 }
             } else if (leader.get().broker().equals(OptionalInt.of(observed.brokerId()))) {
                 leaders++;
-                checkQuiesced(topic, number);
+                checkQuiesced(topic, number, leader.get().inSync());
             }
         }
     }
@@ -236,22 +236,16 @@ final class HealthCheck {
                 .equals(Optional.of(observed.brokerId()));
     }
 
-    /**
-     * Checks a quiesced partition without querying it. Its followers are up to date, except for those that were down
-     * when it quiesced.
-     */
-    private void checkQuiesced(TopicMetadata topic, int number) {
+    /** Checks a quiesced or passive partition without querying it. */
+    private void checkQuiesced(TopicMetadata topic, int number, List<Integer> inSync) {
         ReplicaId own = new ReplicaId(topic.name(), topic.id(), number, observed.brokerId());
-        List<Integer> replicas = topic.replicas(number);
-        if (observed.statuses().containsKey(own) || replicas.stream().allMatch(observed.alive()::test)) {
-            return;
+        List<String> behind = topic.replicas(number).stream()
+                .filter(broker -> !observed.alive().test(broker) || !inSync.contains(broker))
+                .map(broker -> "broker " + broker + (observed.alive().test(broker) ? " is not in sync" : " cannot be reached"))
+                .toList();
+        if (!behind.isEmpty() && !observed.statuses().containsKey(own) && !starting.contains(new PartitionKey(topic.id(), number))) {
+            reportUnderReplicated(own, behind);
         }
-        reportUnderReplicated(
-                own,
-                replicas.stream()
-                        .filter(broker -> !observed.alive().test(broker))
-                        .map(broker -> "broker " + broker + " cannot be reached")
-                        .toList());
     }
 
     private void reportUnderReplicated(ReplicaId leader, List<String> behind) {
@@ -272,7 +266,7 @@ final class HealthCheck {
         PartitionStatus status = response.get();
         switch (status.state()) {
             case "FAILED" -> report(Problem.FAILED_REPLICA, subject, String.valueOf(status.problem()));
-            case "RECOVERING" -> report(Problem.RECOVERING_REPLICA, subject, "its log is being opened");
+            case "RECOVERING" -> report(Problem.RECOVERING_REPLICA, subject, "its log is not open yet");
             case "REBUILDING" ->
                 report(
                         Problem.REBUILDING_REPLICA,

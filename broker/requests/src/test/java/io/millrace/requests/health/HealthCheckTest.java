@@ -65,7 +65,8 @@ class HealthCheckTest {
             new HashMap<>(Map.of(LED_KEY, leader(1, true), new PartitionKey(TOPIC, 1), leader(2, true)));
     private final Map<ReplicaId, Optional<PartitionStatus>> statuses = new HashMap<>();
     private List<String> missing = List.of();
-    private Set<Integer> alive = Set.of(1, 2, 3);
+    private List<Integer> inSync = List.of(1, 2, 3);
+private Set<Integer> alive = Set.of(1, 2, 3);
     private long newAfterIndex = TOPIC;
     private Map<PartitionKey, Long> committedBefore = Map.of(LED_KEY, 90L);
     private List<List<Integer>> replicas = List.of(List.of(1, 2, 3), List.of(2, 3, 1));
@@ -84,8 +85,7 @@ class HealthCheckTest {
                 ? new Leader(
                         3,
                         OptionalInt.of(broker),
-                        TestInbox.<PartitionCommand>create().getRef())
-                : new Leader(3, OptionalInt.empty(), null);
+                        TestInbox.<PartitionCommand>create().getRef(), inSync) : new Leader(3, OptionalInt.empty(), null);
     }
 
     private static PartitionStatus.Peer peer(int broker, boolean voter, long matchIndex, long responseWaitMillis) {
@@ -204,7 +204,15 @@ class HealthCheckTest {
     }
 
     @Test
-    void followerMissingOldCommitsIsUnderReplicated() {
+void passivePartitionWithALaggingReplicaIsUnderReplicated() {
+statuses.remove(LED);
+inSync = List.of(1, 2);
+
+assertThat(check().findings()).containsExactly(new Finding(Problem.UNDER_REPLICATED, "orders-0", "broker 3 is not in sync"));
+}
+
+@Test
+void followerMissingOldCommitsIsUnderReplicated() {
         committedBefore = Map.of(LED_KEY, 96L);
 
         assertThat(check().findings())

@@ -155,7 +155,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         AtomicLong logStartOffset = new AtomicLong();
         AtomicReference<@Nullable ManifestPointer> manifest = new AtomicReference<>();
         this.raft = spawnRaftMember(
-                actor, spec, context, () -> new PartitionStateMachine(spec.dedup(), logStartOffset.get())
+                actor, spec, context, owner, () -> new PartitionStateMachine(spec.dedup(), logStartOffset.get())
                         .withManifest(manifest.get()));
 
         long snapshotIntervalBytes = Math.max(1, context.log().segmentBytes() / PRODUCER_SNAPSHOTS_PER_SEGMENT);
@@ -237,7 +237,7 @@ owner.onUsed(); // After a stop, the round would start from its beginning.
             ActorContext<ReplicaMessage> actor,
             ReplicaSpec spec,
             ReplicaContext context,
-            Supplier<StateMachine> snapshotMachines) {
+            ReplicaOwner owner, Supplier<StateMachine> snapshotMachines) {
         Membership initial = Membership.ofVoters(
                 spec.bootstrapBrokers().stream().map(NodeId::new).collect(Collectors.toCollection(TreeSet::new)));
         RaftGroup group = new RaftGroup(
@@ -248,7 +248,7 @@ owner.onUsed(); // After a stop, the round would start from its beginning.
                 OffsetReader.recordBatches(),
                 snapshotMachines,
                 ProducerSnapshotStore::deleteAll,
-                batches -> ReserveWrites.usesReserve(spec.id().topic(), batches));
+                batches -> ReserveWrites.usesReserve(spec.id().topic(), batches), owner::onUsed);
         long segmentBytes = spec.segments().bytes().orElse(context.log().segmentBytes());
         ActorRef<RaftCommand> member = actor.spawn(
                 RaftActor.create(

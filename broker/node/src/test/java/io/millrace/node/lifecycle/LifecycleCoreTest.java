@@ -1,0 +1,342 @@
+package io.millrace.node.lifecycle;
+
+import akka.actor.typed.ActorRef;
+import java.util.ArrayList;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.params.provider.CsvSource;
+import io.millrace.raft.log.storage.DiskSpace;
+import org.junit.jupiter.params.provider.EnumSource;
+import java.util.HashMap;
+import io.millrace.raft.model.IdleState;
+import io.millrace.partition.replica.api.LeaderObserved;
+import java.util.List;
+import io.millrace.raft.model.LogPosition;
+import io.millrace.raft.log.LogSlice;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import org.junit.jupiter.params.ParameterizedTest;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.raft.model.Payload;
+import io.millrace.partition.replica.api.ReadMode;
+import io.millrace.partition.hosting.ReplicaFailure;
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.partition.replica.api.ReplicaSummary;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import akka.actor.testkit.typed.javadsl.TestInbox;
+
+/** Scripted cases on broker 1, which has two slots. The test plays the replicas and the brokers 2 and 3. */
+class LifecycleCoreTest implements LifecycleCore.Probes {
+    private static final List<Integer> BROKERS = List.of(1, 2, 3);
+    private static final IdleState LOG = new IdleState(new LogPosition(9, 3), 1, BROKERS);
+    private static final MemberReport PASSIVE = new MemberReport(MemberReport.Kind.PASSIVE, LOG.last());
+
+    /** The offsets are 2 to 5, and a transaction is open from offset 4. Retention is due at the time 1,000. */
+    private static final ReplicaSummary SUMMARY = new ReplicaSummary(LOG, 2, 5, 4, 1, 100, 0, 1_000, ReplicaSummary.NEVER, ReplicaSummary.NEVER);
+
+    private static final ReplicaId A = new ReplicaId("t", 7, 0, 1);
+    private static final ReplicaId B = new ReplicaId("t", 7, 1, 1);
+    private static final ReplicaId C = new ReplicaId("t", 7, 2, 1);
+
+    private final LifecycleCore core = new LifecycleCore(conditions(DiskSpace.NORMAL, false), 4_096, this);
+    private final ActorRef<PartitionReply> client = TestInbox.<PartitionReply>create().getRef();
+    private final List<LifecycleEffect> effects = new ArrayList<>();
+    private final Map<ReplicaId, LifecycleState> states = new HashMap<>();
+    private final Map<ReplicaId, Long> uses = new HashMap<>();
+    private Fitness peerFitness = Fitness.CAN_LEAD;
+    private long nowMillis;
+
+    @BeforeEach
+    void advertiseThreeReplicas() {
+        step(new LifecycleEvent.BrokerConnected(2));
+        step(new LifecycleEvent.BrokerConnected(3));
+        for (ReplicaId id : List.of(A, B, C)) {
+            assign(id, Assignment.Kind.ORDINARY, Optional.empty());
+            reportFromBoth(id, PASSIVE);
+        }
+        effects.clear();
+    }
+
+    @Test
+    void requestsWaitForTheElectionInOrderAndKeepTheirLeader() {
+        List<PartitionCommand> requests = List.of(fetch(5, ReadMode.LEADER), write(2), write(3));
+        requests.forEach(request -> send(A, request));
+        step(new LifecycleEvent.Started(A));
+        step(new LifecycleEvent.LeaderChanged(new LeaderObserved(A, 4, OptionalInt.empty(), Optional.empty(), List.of())));
+        assertThat(forwarded(PartitionCommand.class)).isEmpty();
+
+        elect(A);
+
+        assertThat(forwarded(PartitionCommand.class)).isEqualTo(requests);
+        assertThat(all(LifecycleEffect.Disclaim.class)).isEmpty();
+    }
+
+    @Test
+    void committedReadWaitsAtAnOpenTransactionWithoutAWakeUp() {
+        send(A, fetch(4, ReadMode.leader(true)));
+        pass(500);
+        assertThat(replies()).containsExactly(new PartitionReply.Fetched(1, LogSlice.EMPTY, 2, 5, 4));
+        assertThat(started()).isEmpty();
+
+        send(A, fetch(4, ReadMode.LEADER));
+        assertThat(started()).containsExactly(A);
+    }
+
+    @Test
+    void linearizableLookupNeedsALaterRoundButNoWakeUp() {
+        send(A, new PartitionCommand.GetOffsets(1, OptionalLong.empty(), ReadMode.LEADER.asLinearizable(), client));
+        report(2, A, PASSIVE, 1);
+        assertThat(replies()).isEmpty();
+
+        report(2, A, PASSIVE, all(LifecycleEffect.SendReports.class).get(0).batch().round());
+
+        assertThat(replies()).containsExactly(new PartitionReply.Offsets(1, 2, 5, 4, Optional.empty()));
+        assertThat(started()).isEmpty();
+    }
+
+    @Test
+    void heldWritesAreLimitedInSizeAndTime() {
+        for (int id = 0; id < 10; id++) {
+            send(A, write(id));
+        }
+        assertThat(replies()).hasSize(2);
+
+        pass(10_000);
+        send(A, write(10));
+
+        assertThat(replies()).hasSize(10).hasOnlyElementsOfType(PartitionReply.Overloaded.class);
+    }
+
+    @Test
+    void replicaWithoutAMajorityEndsItsFetchesAndPostponesItsCleanup() {
+        send(A, fetch(5, ReadMode.LEADER));
+        step(new LifecycleEvent.BrokerLost(2));
+        step(new LifecycleEvent.BrokerLost(3));
+        step(new LifecycleEvent.CleanupTime(1_000));
+        assertThat(replies()).singleElement().isInstanceOf(PartitionReply.NotLeader.class);
+        assertThat(started()).isEmpty();
+
+        step(new LifecycleEvent.BrokerConnected(2));
+        report(2, A, PASSIVE, 0);
+
+        assertThat(started()).containsExactly(A);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"LOW, false, CAN_LEAD, 3", "NORMAL, true, CAN_LEAD, 3", "LOW, false, CAN_FOLLOW, 0", "LOW, false, UNKNOWN, 0"})
+    void unfitBrokerIsAdvertisedOnlyIfNoOtherTakesOver(DiskSpace space, boolean stopping, Fitness peers, int withdrawn) {
+        peerFitness = peers;
+        reportFromBoth(A, PASSIVE);
+
+        step(new LifecycleEvent.ConditionsChanged(conditions(space, stopping)));
+
+        assertThat(all(LifecycleEffect.Disclaim.class)).hasSize(withdrawn);
+        assertThat(started()).isEmpty();
+    }
+
+    @Test
+    void leastRecentlyUsedLeaderPassivatesItsGroupAndHoldsItsWrites() {
+        evictB();
+        send(B, write(7));
+        step(new LifecycleEvent.FoundIdle(B, LOG));
+        assertThat(states.get(B)).isInstanceOf(LifecycleState.Draining.class);
+        reportFromBoth(B, PASSIVE);
+
+        step(new LifecycleEvent.Stopped(B, Optional.of(SUMMARY)));
+
+        assertThat(started()).containsExactly(C);
+        assertThat(replies()).isEmpty();
+        assertThat(forwarded(PartitionCommand.class)).isEmpty();
+        assertThat(all(LifecycleEffect.Disclaim.class)).isEmpty();
+    }
+
+    @Test
+    void evictionNeedsNoOtherBroker() {
+        evictB();
+        step(new LifecycleEvent.FoundIdle(B, LOG));
+
+        pass(2_000);
+
+        assertThat(effects).contains(new LifecycleEffect.Forward(B, ReplicaMessage.Stop.INSTANCE));
+        step(new LifecycleEvent.Stopped(B, Optional.empty()));
+        assertThat(started()).containsExactly(C);
+    }
+
+    @Test
+    void tieredReplicasThatTakeAllSlotsLockNothingOut() {
+        for (ReplicaId id : List.of(A, B)) {
+            wake(id);
+            assign(id, Assignment.Kind.TIERED, Optional.empty());
+        }
+        send(C, write(1));
+
+        pass(2_100);
+
+        assertThat(states.values()).filteredOn(LifecycleState::isLeaving).hasSize(1);
+    }
+
+    @Test
+    void filesAreDeletedOnlyAfterThePassivatingReplicaHasStopped() {
+        evictB();
+        step(new LifecycleEvent.FoundIdle(B, LOG));
+        reportFromBoth(B, PASSIVE);
+        send(B, write(7));
+
+        step(new LifecycleEvent.AssignmentsChanged(List.of(B), List.of()));
+        assertThat(replies()).singleElement().isInstanceOf(PartitionReply.NotLeader.class);
+        assertThat(all(LifecycleEffect.DeleteFiles.class)).isEmpty();
+
+        step(new LifecycleEvent.Stopped(B, Optional.of(SUMMARY)));
+        assertThat(effects).contains(new LifecycleEffect.DeleteFiles(B));
+    }
+
+    @Test
+    void replicaThatReturnsDuringItsDeletionStartsAfterItWithItsReassignment() {
+        var back = new PartitionControl.Reassign(8, Set.of(1), TestInbox.<PartitionControl.Reassigned>create().getRef());
+        step(new LifecycleEvent.AssignmentsChanged(List.of(A), List.of()));
+        assign(A, Assignment.Kind.MOVING, Optional.of(back));
+        reportFromBoth(A, MemberReport.ACTIVE);
+        assertThat(started()).isEmpty();
+
+        step(new LifecycleEvent.FilesDeleted(A));
+        step(new LifecycleEvent.Started(A));
+
+        assertThat(forwarded(PartitionControl.Reassign.class)).containsExactly(back);
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void failedReplicaReportsItsProblemAndRestartsAccordingToItsKind(ReplicaFailure.Kind kind) {
+        wake(A);
+        step(new LifecycleEvent.ConditionsChanged(conditions(DiskSpace.FULL, false)));
+        step(new LifecycleEvent.RunFailed(A, new ReplicaFailure(kind, "problem")));
+        send(A, write(1));
+        step(new LifecycleEvent.Stopped(A, Optional.empty()));
+        pass(100_000);
+        assertThat(replies()).containsExactly(
+                kind == ReplicaFailure.Kind.OUT_OF_SPACE ? new PartitionReply.DiskFull(1) : new PartitionReply.ReplicaFailed(1, "problem"));
+        assertThat(core.takenSlots()).isEqualTo(kind == ReplicaFailure.Kind.NEEDS_RESTART ? 1 : 0);
+
+        step(new LifecycleEvent.ConditionsChanged(conditions(DiskSpace.NORMAL, false)));
+
+        assertThat(started()).hasSize(kind == ReplicaFailure.Kind.PERMANENT ? 0 : 1);
+    }
+
+    @Test
+    void replicaThatKeepsDyingRestartsWithAGrowingDelay() {
+        wake(A);
+        for (long delayMillis : List.of(1_000L, 2_000L, 4_000L)) {
+            step(new LifecycleEvent.Stopped(A, Optional.empty()));
+            pass(delayMillis - 1);
+            assertThat(states.get(A)).isInstanceOf(LifecycleState.Failed.class);
+            pass(1);
+            step(new LifecycleEvent.Started(A));
+        }
+    }
+
+    @Test
+    void illegalTransitionIsRefused() {
+        assertThatIllegalStateException().isThrownBy(() -> step(new LifecycleEvent.Started(A))).withMessageContaining("from Passive");
+    }
+
+    private void evictB() {
+        wake(A);
+        pass(100);
+        wake(B);
+        pass(100);
+        uses.put(A, nowMillis);
+        pass(5_000);
+        send(C, write(1));
+    }
+
+    private void wake(ReplicaId id) {
+        send(id, write(0));
+        step(new LifecycleEvent.Started(id));
+        reportFromBoth(id, MemberReport.ACTIVE);
+        elect(id);
+        effects.clear();
+    }
+
+    private void elect(ReplicaId id) {
+        ActorRef<PartitionCommand> actor = TestInbox.<PartitionCommand>create().getRef();
+        step(new LifecycleEvent.LeaderChanged(new LeaderObserved(id, 4, OptionalInt.of(1), Optional.of(actor), BROKERS)));
+    }
+
+    private void assign(ReplicaId id, Assignment.Kind kind, Optional<PartitionControl.Reassign> reassignment) {
+        var assigned = new LifecycleEvent.Assigned(id, new Assignment(kind, BROKERS, true, 0, reassignment), Optional.of(SUMMARY), 0, false);
+        step(new LifecycleEvent.AssignmentsChanged(List.of(), List.of(assigned)));
+    }
+
+    private void reportFromBoth(ReplicaId id, MemberReport report) {
+        report(2, id, report, 0);
+        report(3, id, report, 0);
+    }
+
+    /** @param round the round to which the report responds, or 0 for a request */
+    private void report(int broker, ReplicaId id, MemberReport report, long round) {
+        step(new LifecycleEvent.ReportsReceived(broker, new ReportBatch(round, round > 0, new BrokerStatus(peerFitness, false), Map.of(id, report))));
+    }
+
+    private void send(ReplicaId id, ReplicaMessage message) {
+        step(new LifecycleEvent.MessageArrived(id, message));
+    }
+
+    private void pass(long millis) {
+        long endMillis = nowMillis + millis;
+        while (core.deadlineMillis() <= endMillis) {
+            nowMillis = core.deadlineMillis();
+            step(new LifecycleEvent.TimePassed());
+        }
+        nowMillis = endMillis;
+    }
+
+    private void step(LifecycleEvent event) {
+        effects.addAll(core.step(nowMillis, event));
+        all(LifecycleEffect.StateChanged.class).forEach(changed -> states.put(changed.id(), changed.state()));
+    }
+
+    private <T> List<T> all(Class<T> type) {
+        return effects.stream().filter(type::isInstance).map(type::cast).toList();
+    }
+
+    private List<ReplicaId> started() {
+        return all(LifecycleEffect.Start.class).stream().map(LifecycleEffect.Start::id).toList();
+    }
+
+    private List<PartitionReply> replies() {
+        return all(LifecycleEffect.Respond.class).stream().map(LifecycleEffect.Respond::reply).toList();
+    }
+
+    private List<ReplicaMessage> forwarded(Class<?> type) {
+        return all(LifecycleEffect.Forward.class).stream().map(LifecycleEffect.Forward::message).filter(type::isInstance).toList();
+    }
+
+    private PartitionCommand write(long id) {
+        return new PartitionCommand.Produce(id, Payload.EMPTY, 1, client);
+    }
+
+    private PartitionCommand fetch(long offset, ReadMode mode) {
+        return new PartitionCommand.Fetch(1, offset, 100, 1, 500, mode, client);
+    }
+
+    private static BrokerConditions conditions(DiskSpace space, boolean stopping) {
+        return new BrokerConditions(2, BrokerConditions.NEVER_IDLE, space, false, true, stopping);
+    }
+
+    @Override
+    public long lastUseMillis(ReplicaId id) {
+        return uses.getOrDefault(id, Long.MIN_VALUE);
+    }
+
+    @Override
+    public OptionalInt leaderOf(ReplicaId id) {
+        return OptionalInt.of(1);
+    }
+}
