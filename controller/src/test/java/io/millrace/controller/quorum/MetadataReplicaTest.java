@@ -690,7 +690,7 @@ class MetadataReplicaTest {
                 new RaftEvent.ProposalAppended(99, 1),
                 new RaftEvent.CaughtUp(),
                 new RaftEvent.MembershipCommitted(Membership.ofVoters(Set.of(new NodeId(1)))),
-                new RaftEvent.MembersInSync(2, 1),
+                new RaftEvent.MembersInSync(2, 0, 1),
                 new RaftEvent.InSyncSetChanged(List.of(1)),
                 new RaftEvent.ReadIndexResult(1, new ReadOutcome.Ready(1)),
                 new RaftEvent.CorruptionDetected("a sector"),

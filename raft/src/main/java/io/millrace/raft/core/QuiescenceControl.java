@@ -57,7 +57,7 @@ final class QuiescenceControl {
         return unreachable.contains(node);
     }
 
-    Set<NodeId> reachableVoters() {
+    private Set<NodeId> reachableVoters() {
         Set<NodeId> reachable = new TreeSet<>(state.membership().voters());
         reachable.removeAll(unreachable);
         return reachable;

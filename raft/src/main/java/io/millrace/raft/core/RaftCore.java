@@ -444,17 +444,18 @@ public final class RaftCore {
     }
 
     /**
-     * Counts the voters, including this one, that responded recently and have the log on disk up to this index. While
-     * the group is quiesced, counts the reachable voters instead. Returns 0 on a member that is not the leader.
+     * Returns whether a voter is this leader, or is reachable and has acknowledged the log up to this index in this
+     * term. Unless the group is quiesced, it must also have responded recently. Returns false on a member that is not
+     * the leader.
      */
-    public int countInSyncVoters(long index) {
+    public boolean isInSync(NodeId voter, long index) {
         LeaderState leadership = state.leadership();
-        if (leadership == null) {
-            return 0;
+        if (leadership == null || isUnreachable(voter)) {
+            return false;
         }
-        return isQuiesced()
-                ? quiescence.reachableVoters().size()
-                : leadership.countInSyncVoters(index, state.nowMillis());
+        return voter.equals(self())
+                || (leadership.hasAcknowledged(voter, index)
+                        && (isQuiesced() || leadership.isActive(voter, state.nowMillis())));
     }
 
     /** See {@link LeaderState#flowTo}. Only a leader that is not quiesced has a flow. */

@@ -454,25 +454,24 @@ public final class LeaderState {
     }
 
     public int countOutOfSyncMembers(long index, long nowMillis) {
-        return (int) peers.values().stream()
-                .filter(progress -> !isInSync(progress, index, nowMillis))
+        return (int) peers.entrySet().stream()
+                .filter(peer ->
+                        !isActive(peer.getKey(), nowMillis) || peer.getValue().matchIndex() < index)
                 .count();
     }
 
-    public int countInSyncVoters(long index, long nowMillis) {
-        return (int) membership.voters().stream()
-                .filter(voter -> voter.equals(self) || isInSync(voter, index, nowMillis))
-                .count();
+    /**
+     * Returns whether another voter has acknowledged this index and the no-op. A new leader's commit index can be
+     * stale, so only the no-op proves that the voter has what earlier leaders have committed.
+     */
+    public boolean hasAcknowledged(NodeId voter, long index) {
+        return matchIndexOf(voter) >= Math.max(index, noOpIndex);
     }
 
-    private boolean isInSync(NodeId voter, long index, long nowMillis) {
-        Progress progress = peers.get(voter);
-        return progress != null && countsForQuorum(voter, progress) && isInSync(progress, index, nowMillis);
-    }
-
-    private boolean isInSync(Progress progress, long index, long nowMillis) {
-        return progress.wasActiveSince(nowMillis - settings.electionTimeoutMillisMax())
-                && progress.matchIndex() >= index;
+    /** Returns whether this leader has waited at most one election timeout for a member's next response. */
+    public boolean isActive(NodeId member, long nowMillis) {
+        Progress progress = peers.get(member);
+        return progress != null && progress.wasActiveSince(nowMillis - settings.electionTimeoutMillisMax());
     }
 
     /** Passes each other voter with an intact log to the action, with its match index. */

@@ -88,12 +88,13 @@ public sealed interface RaftEvent {
 
     /**
      * The number of in-sync members, which are responsive and have everything committed a second ago. A leader sends
-     * this event when the counts change. A new leader first gives all members time to respond.
+     * this event when it is elected, and when the counts change.
      *
      * @param voters the in-sync voters, including the leader
-     * @param lagging the members that are not in sync, including learners
+     * @param awaited the other voters that may be in sync soon; see {@link IsrTracker}
+     * @param lagging the members that are not in sync, including learners. A new leader first gives them a second.
      */
-    record MembersInSync(int voters, int lagging) implements RaftEvent {}
+    record MembersInSync(int voters, int awaited, int lagging) implements RaftEvent {}
 
     /** The brokers of the leader's {@link InSyncSet} have changed. The leader is first. */
     record InSyncSetChanged(List<Integer> brokers) implements RaftEvent {}

@@ -91,12 +91,14 @@ final class RaftMember {
     private final ElectionPermit electionPermit;
     private final SnapshotSender snapshots;
     private final LogSender sender;
-    private final IsrTracker isrTracker = new IsrTracker();
+
+    /** Replaced whenever this member becomes the leader. */
+    private IsrTracker isrTracker = new IsrTracker();
 
     /** Null unless this member leads. */
     private @Nullable InSyncSet inSyncSet;
 
-    /** Whether the current step may add a follower to that set. */
+    /** Whether the current step may bring a follower in sync. */
     private boolean followerMayJoin;
 
     /** Whether a leadership transfer is in progress, either requested or started by the member itself. */
@@ -361,13 +363,9 @@ final class RaftMember {
     }
 
     private void reportInSync() {
-        isrTracker.check(core, nowMillis()).ifPresent(owner::tell);
-        updateInSyncSet();
-    }
-
-    private void updateInSyncSet() {
         followerMayJoin = false;
         if (inSyncSet != null && core.isLeaderIn(core.term())) {
+            isrTracker.check(core, nowMillis()).ifPresent(owner::tell);
             List<InSyncSet.Voter> voters = new ArrayList<>();
             core.forEachVoter((node, matchIndex) -> voters.add(new InSyncSet.Voter(
                     node.value(), matchIndex, context.peers().bootId(node.value()))));
@@ -395,7 +393,7 @@ final class RaftMember {
             return none();
         }
         if (inSyncSet != null && message instanceof Message.AppendAccepted && message.term() == core.term()) {
-            followerMayJoin = inSyncSet.onAccepted(message.from().value());
+            followerMayJoin = inSyncSet.onAccepted(message.from().value()) || isrTracker.isMissing(message.from());
         }
         Message accepted = dropEntriesWithoutSpace(message);
         return filter.isConsistent(accepted) ? step(new Input.Received(accepted)) : none();
@@ -735,12 +733,12 @@ final class RaftMember {
             owner.tell(new RaftEvent.RoleChanged(change.role(), change.term(), leader, change.lastIndex()));
             inSyncSet = change.role() == Role.LEADER ? new InSyncSet(core.self().value(), change.lastIndex()) : null;
             if (change.role() == Role.LEADER) {
-                isrTracker.reset();
+                isrTracker = new IsrTracker();
                 reportInSync();
             }
         });
         if (followerMayJoin) {
-            updateInSyncSet(); // before the commit event, with which a new leader announces itself
+            reportInSync(); // before the commit event, with which a new leader announces itself
         }
         // must precede the commit event, because the leader uses it to decide whether a reassignment is complete
         reportMembership();

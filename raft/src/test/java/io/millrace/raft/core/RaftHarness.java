@@ -38,7 +38,7 @@ public final class RaftHarness {
     static final NodeId SELF = new NodeId(1);
     static final RaftSettings SETTINGS = RaftSettings.DEFAULT;
 
-    final RaftCore core;
+    public final RaftCore core;
     private long nowMillis = 10_000;
 
     private RaftHarness(int voters, RaftSettings settings, HardState hardState, long... terms) {
@@ -84,7 +84,7 @@ public final class RaftHarness {
     }
 
     /** Returns a new leader in the term after that of its last entry. Its no-op is neither durable nor sent yet. */
-    static RaftHarness leader(int voters, long... terms) {
+    public static RaftHarness leader(int voters, long... terms) {
         return leader(voters, SETTINGS, terms);
     }
 
@@ -135,7 +135,7 @@ public final class RaftHarness {
         return Objects.requireNonNull(core.status().peers().get(node(peer)));
     }
 
-    Output elapse(long millis) {
+    public Output elapse(long millis) {
         nowMillis += millis;
         return core.step(nowMillis, new Input.TimePassed());
     }
@@ -149,13 +149,13 @@ public final class RaftHarness {
         nowMillis += millis;
     }
 
-    long nowMillis() {
+    public long nowMillis() {
         return nowMillis;
     }
 
     // Inputs
 
-    Output step(Input input) {
+    public Output step(Input input) {
         return core.step(nowMillis, input);
     }
 
@@ -187,7 +187,7 @@ public final class RaftHarness {
         return receive(new Message.PreVoteResponse(node(from), SELF, core.term() + 1, true));
     }
 
-    Output receiveAccepted(int from, long matchIndex) {
+    public Output receiveAccepted(int from, long matchIndex) {
         return receive(new Message.AppendAccepted(node(from), SELF, core.term(), matchIndex));
     }
 
@@ -214,7 +214,7 @@ public final class RaftHarness {
     }
 
     /** Delivers acknowledgments of the whole log from these members. */
-    Output allAccepted(int... from) {
+    public Output allAccepted(int... from) {
         Output last = null;
         for (int member : from) {
             last = receiveAccepted(member, core.status().lastPosition().index());
@@ -226,14 +226,14 @@ public final class RaftHarness {
         return core.membership();
     }
 
-    Output propose(int... payloadSizesBytes) {
+    public Output propose(int... payloadSizesBytes) {
         return step(new Input.Propose(
                 core.term(),
                 IntStream.of(payloadSizesBytes).mapToObj(RaftHarness::payload).toList()));
     }
 
     /** Reports the whole log as durable. */
-    Output allDurable() {
+    public Output allDurable() {
         return step(new Input.Durable(core.logEpoch(), core.status().lastPosition()));
     }
 

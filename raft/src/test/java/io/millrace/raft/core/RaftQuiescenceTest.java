@@ -314,13 +314,13 @@ class RaftQuiescenceTest {
                     .isEmpty();
             assertThat(harness.core.isQuiesced()).isTrue();
             assertThat(harness.core.countLaggingMembers(1)).isEqualTo(1);
-            assertThat(harness.core.countInSyncVoters(1)).isEqualTo(2);
+            assertThat(harness.core.isInSync(node(3), 1)).isFalse();
 
             assertThat(harness.step(new Input.PeerReachable(node(3))).messages())
                     .isEmpty();
             assertThat(harness.core.isQuiesced()).isTrue();
             assertThat(harness.core.countLaggingMembers(1)).isZero();
-            assertThat(harness.core.countInSyncVoters(1)).isEqualTo(3);
+            assertThat(harness.core.isInSync(node(3), 1)).isTrue();
         }
 
         @Test

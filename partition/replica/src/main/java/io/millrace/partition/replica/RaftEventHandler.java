@@ -104,7 +104,7 @@ final class RaftEventHandler {
         } else if (event instanceof RaftEvent.CaughtUp) {
             writes.propose();
         } else if (event instanceof RaftEvent.MembersInSync members) {
-            writes.onMembersInSync(members.voters());
+            writes.onMembersInSync(members.voters(), members.awaited());
             leadership.load().setLaggingMembers(members.lagging());
         } else if (event instanceof RaftEvent.InSyncSetChanged changed) {
             leadership.reportInSync(changed.brokers());

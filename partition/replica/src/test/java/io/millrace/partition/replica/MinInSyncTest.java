@@ -3,6 +3,7 @@ package io.millrace.partition.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
@@ -59,6 +60,50 @@ class MinInSyncTest {
                     .contains("all are there", "two do")
                     .doesNotContain("one is not", "not any more");
         }
+    }
+
+    @Test
+    void newLeaderHoldsWritesInOrderUntilAStoppedFollowerHasReturned(@TempDir Path directory) {
+        try (ReplicaGroup group = new ReplicaGroup(KIT, directory, 11_001, PartitionSettings.DEFAULT, 1, 2, 3)) {
+            LeaderObserved leader = electWithoutBroker3(group);
+            ActorRef<PartitionCommand> ref = leader.leaderRef().orElseThrow();
+            TestProbe<PartitionReply> replies = KIT.createTestProbe();
+            ref.tell(new PartitionCommand.Produce(1, RaftFixtures.batch("first"), 1, replies.getRef()));
+            ref.tell(new PartitionCommand.Produce(2, RaftFixtures.batch("second"), 1, replies.getRef()));
+            assertThat(group.status(leader.replica().brokerId()).logEndOffset()).isZero();
+
+            group.start(3);
+
+            assertThat(replies.receiveSeveralMessages(2, RaftFixtures.TIMEOUT))
+                    .hasOnlyElementsOfType(PartitionReply.Produced.class);
+            assertThat(group.readAll(ref)).containsExactly("first", "second");
+        }
+    }
+
+    @Test
+    void heldWriteIsRejectedWhenTheFollowerBecomesUnreachable(@TempDir Path directory) {
+        try (ReplicaGroup group = new ReplicaGroup(KIT, directory, 11_002, PartitionSettings.DEFAULT, 1, 2, 3)) {
+            ActorRef<PartitionCommand> ref =
+                    electWithoutBroker3(group).leaderRef().orElseThrow();
+            TestProbe<PartitionReply> replies = KIT.createTestProbe();
+            ref.tell(new PartitionCommand.Produce(1, RaftFixtures.batch("held"), 1, replies.getRef()));
+            assertThat(group.readAll(ref)).isEmpty();
+
+            group.isolate(3);
+
+            replies.expectMessage(RaftFixtures.TIMEOUT, new PartitionReply.NotEnoughReplicas(1, 2, 3));
+            assertThat(group.readAll(ref)).isEmpty();
+        }
+    }
+
+    /** Restarts two replicas of a topic that needs three. The third stays stopped, but its broker is reachable. */
+    private static LeaderObserved electWithoutBroker3(ReplicaGroup group) {
+        long term = group.awaitLeader(0).term();
+        group.close();
+        group.reconfigureMinInSync(3);
+        group.start(2);
+        group.start(1);
+        return group.awaitLeader(term);
     }
 
     private static void setMinInSync(ReplicaGroup group, LeaderObserved leader, int replicas) {

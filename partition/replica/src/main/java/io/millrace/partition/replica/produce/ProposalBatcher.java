@@ -19,6 +19,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Batches produce requests into Raft proposals. While the maximum number of proposals is in flight, requests queue up.
@@ -45,6 +46,11 @@ final class ProposalBatcher {
 
     /** Decides what happens to a request at the head of the queue. */
     interface Sequencer {
+        /** Returns whether the request must stay in the queue for now, and with it all later ones. */
+        default boolean mustWait(Produce request) {
+            return false;
+        }
+
         /**
          * Returns the verdict for a request whose first record would get {@code nextOffset}. A request that is to be
          * appended is always proposed.
@@ -170,6 +176,7 @@ final class ProposalBatcher {
         long records = 0;
         int size = 0;
         while (!waiting.isEmpty()
+                && !sequencer.mustWait(waiting.getFirst())
                 && merged.size() < settings.proposalRequestsMax()
                 && (merged.isEmpty() || size + waiting.peekFirst().sizeBytes() <= settings.proposalBytesMax())) {
             Produce request = waiting.removeFirst();
@@ -283,6 +290,11 @@ final class ProposalBatcher {
 
     private static Optional<Long> producerOf(Produce request) {
         return ProducerBatches.of(request.batches()).map(ProducerBatch::producerId);
+    }
+
+    /** Returns the request at the head of the queue, or null if the queue is empty. */
+    @Nullable Produce firstWaiting() {
+        return waiting.peekFirst();
     }
 
     boolean hasOutOfOrder() {

@@ -106,6 +106,8 @@ public final class WriteHandler {
     private long nextOffset;
     /** The number of in-sync voters, including this one. Valid only on the leader. */
     private int inSync;
+    /** The number of other voters for which a write may wait in the queue. The Raft member limits that time. */
+    private int awaited;
     /** The last value reported to the metrics. */
     private long queuedBytes;
     /** The request id of the coordinator's last write, if it was accepted. */
@@ -158,9 +160,8 @@ public final class WriteHandler {
         } else if (!ReserveWrites.fit(replica.id().topic(), produce.batches(), disk.space())) {
             produce.replyTo().tell(new PartitionReply.DiskFull(produce.requestId()));
             raft.tell(RaftCommand.YieldLeadership.INSTANCE);
-        } else if (inSync < replica.minInSync() && !isMarker(produce)) {
-            produce.replyTo()
-                    .tell(new PartitionReply.NotEnoughReplicas(produce.requestId(), inSync, replica.minInSync()));
+        } else if (lacksReplicas(produce)) {
+            respondNotEnoughReplicas(produce);
         } else if (!proposals.offer(produce)) {
             respondOverloaded(produce);
         } else {
@@ -169,6 +170,11 @@ public final class WriteHandler {
             propose();
         }
         reportQueuedBytes();
+    }
+
+    /** Returns whether a write would have too few in-sync replicas even with the awaited ones. */
+    private boolean lacksReplicas(Produce produce) {
+        return inSync + awaited < replica.minInSync() && !isMarker(produce);
     }
 
     /** Markers are exempt from the in-sync minimum, because they unblock readers and retention. */
@@ -243,7 +249,7 @@ public final class WriteHandler {
             Optional<Proposal> next = proposals.next(nextOffset, replica.term(), sequencer);
             scheduleOutOfOrderTimer();
             if (next.isEmpty()) {
-                return;
+                break;
             }
             Proposal proposal = next.get();
             nextOffset = proposal.nextOffset();
@@ -253,6 +259,12 @@ public final class WriteHandler {
                     now.records() - before.records(),
                     proposal.payload().sizeBytes());
             propose(proposal);
+        }
+        Produce first = proposals.firstWaiting();
+        if (first != null && lacksReplicas(first)) {
+            // A coordinator's later writes depend on this one, so none may stay. A marker's retry need not wait.
+            proposals.drainWaiting(this::respondNotEnoughReplicas);
+            lastAcceptedInTermId = PartitionCommand.ProduceInTerm.NO_PREDECESSOR;
         }
     }
 
@@ -298,6 +310,11 @@ public final class WriteHandler {
     }
 
     private final class AdmissionSequencer implements ProposalBatcher.Sequencer {
+        @Override
+        public boolean mustWait(Produce request) {
+            return inSync < replica.minInSync() && !isMarker(request);
+        }
+
         @Override
         public WriteVerdict decide(Produce request, long nextOffset) {
             if (!fence.admits(0) && admission.isMarkerWithoutRecords(request)) {
@@ -358,9 +375,11 @@ public final class WriteHandler {
         proposals.onCommitted(index, this::respondCommitted);
     }
 
-    /** @param voters the number of in-sync voters, including this replica */
-    public void onMembersInSync(int voters) {
-        inSync = voters;
+    /** Takes the counts of {@link RaftEvent.MembersInSync}, and proposes or rejects the writes that wait for them. */
+    public void onMembersInSync(int inSyncVoters, int awaitedVoters) {
+        inSync = inSyncVoters;
+        awaited = awaitedVoters;
+        propose();
     }
 
     /** Fails all requests because the replica has stopped. */
@@ -427,6 +446,10 @@ public final class WriteHandler {
 
     private void respondOverloaded(Produce produce) {
         produce.replyTo().tell(new PartitionReply.Overloaded(produce.requestId(), settings.queueBytesMax()));
+    }
+
+    private void respondNotEnoughReplicas(Produce produce) {
+        produce.replyTo().tell(new PartitionReply.NotEnoughReplicas(produce.requestId(), inSync, replica.minInSync()));
     }
 
     private void respondNotLeader(Produce produce) {
