@@ -30,8 +30,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The reads of clients that find leaders themselves. A partition fails with {@code NO_LEADER} unless this broker leads
- * it, in the epoch that the client expects. A fetch can also allow in-sync followers. Results are in request order,
- * with an error per partition. Thread-safe.
+ * it, in the epoch that the client expects or a later one. A fetch can also allow in-sync followers. Results are in
+ * request order, with an error per partition. Thread-safe.
  *
  * <p>A partition can also fail with {@code NOT_AUTHORIZED}, or with the errors that {@link FetchApi} lists for a
  * partition. A whole call can fail with {@code SESSION_EXPIRED}.
@@ -199,6 +199,7 @@ public final class LeaderReadApi {
         return memory.releaseOnFailure(
                 () -> new ThrottledRead<>(context, fetch, limits, heapBytes, now + timeoutMillis / 2)
                         .start()
+                        .whenComplete((fetched, thrown) -> context.onFetchCompleted())
                         .thenApply(fetched ->
                                 new OutboundResponse<>(reauthorized(fetched, context.caller()), memory::release)));
     }

@@ -30,6 +30,9 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe.
  */
 public final class ReadContext {
+    /** Long enough for a client to process its previous response, which librdkafka does on another thread. */
+    private static final long SHORT_WAIT_MILLIS = 10;
+
     private volatile RequestContext caller;
     private final PartitionGateway gateway;
     private final ReadableEnds ends;
@@ -40,6 +43,7 @@ public final class ReadContext {
     private final Executor executor;
     private final Set<PartitionCall> inFlight = ConcurrentHashMap.newKeySet();
     private final Set<CompletableFuture<Boolean>> timers = ConcurrentHashMap.newKeySet();
+    private volatile boolean isWaitShortened;
 
     /**
      * The size of the latest read that returned records. A read exceeds its limit if its first batch does, so this is
@@ -200,8 +204,19 @@ public final class ReadContext {
     @SuppressWarnings("CollectionUndefinedEquality") // The futures are compared by identity.
     void startTimer(CompletableFuture<Boolean> expired, long atMillis) {
         timers.add(expired);
-        var unused = expired.completeOnTimeout(true, isClosed() ? 0 : atMillis - nowMillis(), TimeUnit.MILLISECONDS)
+        long waitMillis = Math.min(atMillis - nowMillis(), isWaitShortened ? SHORT_WAIT_MILLIS : Long.MAX_VALUE);
+        var unused = expired.completeOnTimeout(true, isClosed() ? 0 : waitMillis, TimeUnit.MILLISECONDS)
                 .thenRun(() -> timers.remove(expired));
+    }
+
+    /** Makes the fetch of {@link LeaderReadApi} that is in flight, or else the next one, respond almost at once. */
+    public void shortenWait() {
+        isWaitShortened = true; // First, so that a starting timer either sees this or is found below.
+        timers.forEach(timer -> timer.complete(true));
+    }
+
+    void onFetchCompleted() {
+        isWaitShortened = false;
     }
 
     /** Releases the memory and cancels all requests in flight, because the call has ended. */

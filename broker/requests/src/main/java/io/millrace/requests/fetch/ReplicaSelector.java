@@ -27,7 +27,8 @@ public record ReplicaSelector(TopicLookup topics, LeaderHints leaders, BooleanSu
     record Selection(PartitionTarget target, OptionalInt leader, int epoch, OptionalInt preferred) {}
 
     /**
-     * Selects a replica.
+     * Selects a replica. The leader accepts an older epoch, because each wake-up raises it, and readers see only
+     * committed records. A follower does not, or the clients of a deposed leader would never look for its successor.
      *
      * @param rack present if the client can read from followers; the empty string if it has no rack
      * @throws io.millrace.node.error.ApiException NO_LEADER if this broker must not serve the client
@@ -36,7 +37,8 @@ public record ReplicaSelector(TopicLookup topics, LeaderHints leaders, BooleanSu
         TopicMetadata topic = topics.topic(source.topic());
         PartitionTarget target = topics.partition(topic, source.partition());
         Leader leader = leaders.advertisedLeader(target.key()).orElse(null);
-        if (leader != null && (source.expectedEpoch() < 0 || source.expectedEpoch() == leader.term())) {
+        if (leader != null && source.expectedEpoch() <= leader.term()) {
+            boolean knowsLeader = source.expectedEpoch() < 0 || source.expectedEpoch() == leader.term();
             IntPredicate isInSync = broker -> leader.inSync().contains(broker)
                     && topic.replicas(target.partition()).contains(broker);
             if (leader.broker().equals(OptionalInt.of(leaders.broker()))) {
@@ -50,7 +52,7 @@ public record ReplicaSelector(TopicLookup topics, LeaderHints leaders, BooleanSu
                                 isInSync.and(broker ->
                                         leaders.endpoint(broker, caller).isPresent()),
                                 rack.orElse("")));
-            } else if (rack.isPresent() && isInSync.test(leaders.broker())) {
+            } else if (knowsLeader && rack.isPresent() && isInSync.test(leaders.broker())) {
                 return new Selection(target, leader.broker(), (int) leader.term(), OptionalInt.empty());
             }
         }

@@ -139,6 +139,9 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
         short key = bytes < HEADER_BYTES_MIN ? -1 : frame.getShort(0);
         InFlight oldest = inFlight.peek();
         if (oldest != null && (key != ApiKeys.PRODUCE.id || oldest.key() != key)) {
+            if (key == ApiKeys.OFFSET_FOR_LEADER_EPOCH.id && oldest.key() == ApiKeys.FETCH.id) {
+                dispatcher.shortenFetchWait(); // The consumer pauses a partition until it has this response.
+            }
             return false;
         }
         // No SASL request is in flight here, so none can change the authenticator's state during the checks below.

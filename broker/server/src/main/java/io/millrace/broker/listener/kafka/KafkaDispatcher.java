@@ -118,6 +118,10 @@ final class KafkaDispatcher {
         }
     }
 
+    void shortenFetchWait() {
+        resources.shortenFetchWait();
+    }
+
     /** Cancels the reads and drops the queued requests. A producer with acks=0 does not wait, so its writes continue. */
     void onDisconnected() {
         disconnected = true;

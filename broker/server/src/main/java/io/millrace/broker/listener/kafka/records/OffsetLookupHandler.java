@@ -108,9 +108,13 @@ final class OffsetLookupHandler {
      * A consumer asks for the end of an epoch to learn whether the log was truncated below its position (KIP-320).
      * Consumers see only committed records, which Raft never truncates. The high watermark is therefore returned as the
      * end of every epoch. It is confirmed by a quorum, because a deposed leader's could be below the position.
+     *
+     * <p>The consumer may send its next fetch before it has this response, and then leaves these partitions out. That
+     * fetch must not wait, or their records would be late by its whole maximum wait.
      */
     CompletionStage<OffsetForLeaderEpochResponseData> offsetForLeaderEpoch(
             OffsetForLeaderEpochRequestData data, KafkaRequest request) {
+        request.reads().shortenWait();
         OffsetForLeaderEpochResponseData response = new OffsetForLeaderEpochResponseData();
         List<Slot> slots = new ArrayList<>();
         for (OffsetForLeaderTopic topic : data.topics()) {

@@ -53,7 +53,7 @@ record PartitionRouting(MetadataApi metadata, TopicIds ids) {
         if (error instanceof PartitionError.NoLeader && source.expectedEpoch() >= 0) {
             CurrentLeader leader =
                     metadata.leader(source.topic(), source.partition()).orElse(null);
-            if (leader != null && source.expectedEpoch() < leader.epoch()) {
+            if (leader != null && !leader.local() && source.expectedEpoch() < leader.epoch()) {
                 return Errors.FENCED_LEADER_EPOCH;
             } else if (leader != null && leader.local() && source.expectedEpoch() > leader.epoch()) {
                 return Errors.UNKNOWN_LEADER_EPOCH;

@@ -61,6 +61,11 @@ public final class ConnectionResources {
         return reads;
     }
 
+    /** See {@link ReadContext#shortenWait}. */
+    public void shortenFetchWait() {
+        reads().shortenWait();
+    }
+
     /** Cancels the reads and releases the response memory, because the connection is closed. */
     public void closeReads() {
         // Close the account first. A read context that is opened after the check below then finds it closed.

@@ -230,6 +230,8 @@ class RecordsDifferentialTest extends DifferentialTest {
                     .get()
                     .findValue("leaderEpoch")
                     .asInt();
+            // Unlike Kafka, our leader accepts an older epoch (docs/kafka.md#fetching). That cannot be compared here,
+            // because the epoch of Kafka's single broker stays 0. See KafkaRecordsTest.leaderAcceptsAnOlderEpoch.
             for (int ahead = 0; ahead <= 1; ahead++) {
                 fetch(side, topic, json("{currentLeaderEpoch: ?, fetchOffset: 4}", epoch + ahead))
                         .compare("ahead " + ahead);

@@ -147,6 +147,7 @@ class KafkaLeaderChangeTest {
                     .isIn(Errors.NOT_LEADER_OR_FOLLOWER, Errors.FENCED_LEADER_EPOCH);
             int port = BROKERS.get(after.leaderId() - 1).clientPort();
             FetchResponseData fenced = old.call(poll, 17, FetchResponseData.class);
+            assertThat(partitions(fenced).get(0).errorCode()).isEqualTo(Errors.FENCED_LEADER_EPOCH.code());
             assertThat(partitions(fenced).get(0).currentLeader().leaderEpoch()).isEqualTo(after.leaderEpoch());
             assertThat(fenced.nodeEndpoints().find(after.leaderId()).port()).isEqualTo(port);
             ProduceResponseData refused = old.call(produce(topic, 0, batch("b")), 12, ProduceResponseData.class);
@@ -168,8 +169,8 @@ class KafkaLeaderChangeTest {
                     .isEqualTo(new OffsetForLeaderEpochResponseData.EpochEndOffset()
                             .setLeaderEpoch(oldEpoch)
                             .setEndOffset(1));
-            assertThat(endOfEpoch(leader, topic, oldEpoch, oldEpoch).errorCode())
-                    .isEqualTo(Errors.FENCED_LEADER_EPOCH.code());
+            assertThat(endOfEpoch(leader, topic, oldEpoch, oldEpoch).endOffset())
+                    .isOne();
             assertThat(first(leader.call(produce(topic, 0, batch("c")), 12, ProduceResponseData.class))
                             .baseOffset())
                     .isOne();

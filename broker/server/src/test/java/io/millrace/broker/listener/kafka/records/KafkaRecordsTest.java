@@ -51,6 +51,8 @@ import io.millrace.shaded.kafka.common.message.ListOffsetsResponseData.ListOffse
 import io.millrace.shaded.kafka.common.message.MetadataRequestData;
 import io.millrace.shaded.kafka.common.message.MetadataRequestData.MetadataRequestTopic;
 import io.millrace.shaded.kafka.common.message.MetadataResponseData;
+import io.millrace.shaded.kafka.common.message.OffsetForLeaderEpochRequestData;
+import io.millrace.shaded.kafka.common.message.OffsetForLeaderEpochResponseData;
 import io.millrace.shaded.kafka.common.message.ProduceRequestData;
 import io.millrace.shaded.kafka.common.message.ProduceResponseData;
 import io.millrace.shaded.kafka.common.message.ProduceResponseData.PartitionProduceResponse;
@@ -504,6 +506,39 @@ class KafkaRecordsTest {
         }
     }
 
+    /** Kafka returns FENCED_LEADER_EPOCH. */
+    @Test
+    void leaderAcceptsAnOlderEpoch() throws IOException {
+        String topic = topic(1);
+        write(topic, 0, batch("a"));
+        int older = describe(client, topic).partitions().get(0).leaderEpoch() - 1;
+
+        assertThat(older).isNotNegative();
+        assertThat(batches(read(fetch(topic, at(0, 0).setCurrentLeaderEpoch(older)))
+                        .get(0)))
+                .hasSize(1);
+        assertThat(RecordRequests.endOfEpoch(client, topic, older, older).endOffset())
+                .isOne();
+    }
+
+    @Test
+    void validationOfAPositionEndsTheWaitOfTheFetchesAroundIt() throws IOException {
+        FetchRequestData poll = fetch(topic(1), at(0, 0)).setMaxWaitMs(60_000);
+        long startNanos = System.nanoTime();
+        var before = client.send(poll, 12);
+        var validation = client.send(new OffsetForLeaderEpochRequestData(), 4);
+        var after = client.send(poll, 12);
+
+        client.receive(before, FetchResponseData.class);
+        client.receive(validation, OffsetForLeaderEpochResponseData.class);
+        client.receive(after, FetchResponseData.class);
+        assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isLessThan(Duration.ofSeconds(50));
+
+        startNanos = System.nanoTime();
+        client.call(poll.setMaxWaitMs(200), 12, FetchResponseData.class);
+        assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isGreaterThan(Duration.ofMillis(150));
+    }
+
     @Test
     void fetchErrorsAreReturnedWithoutWaiting() throws IOException {
         String topic = topic(1);
@@ -512,8 +547,6 @@ class KafkaRecordsTest {
         assertThat(readError(fetch(topic, at(0, 1)))).isEqualTo(Errors.OFFSET_OUT_OF_RANGE);
         assertThat(readError(fetch(topic, at(0, -1)))).isEqualTo(Errors.OFFSET_OUT_OF_RANGE);
         assertThat(readError(fetch(topic, at(0, 0)).setReplicaId(2))).isEqualTo(Errors.CLUSTER_AUTHORIZATION_FAILED);
-        assertThat(readError(fetch(topic, at(0, 0).setCurrentLeaderEpoch(epoch - 1))))
-                .isEqualTo(Errors.FENCED_LEADER_EPOCH);
         assertThat(readError(fetch(topic, at(0, 0).setCurrentLeaderEpoch(epoch + 1))))
                 .isEqualTo(Errors.UNKNOWN_LEADER_EPOCH);
         assertThat(client.call(fetch(topic, at(0, 0)).setSessionId(5).setSessionEpoch(1), 12, FetchResponseData.class)
