@@ -1,6 +1,7 @@
 package io.millrace.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
@@ -16,8 +17,10 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Future;
 import java.util.regex.Pattern;
@@ -28,10 +31,12 @@ import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewPartitionReassignment;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.clients.consumer.CloseOptions;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.NotEnoughReplicasException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.AfterAll;
@@ -49,6 +54,7 @@ import org.junit.jupiter.api.io.TempDir;
 class PassivationTest {
     private static final List<Integer> BROKERS = List.of(1, 2, 3);
     private static final int ACTIVE_MAX = 16;
+    private static final int FETCH_WAIT_MILLIS = 60_000;
     private static final String SETTINGS =
             """
             millrace {
@@ -245,6 +251,80 @@ class PassivationTest {
         }
     }
 
+    @Test
+    void wakingWriteIsRefusedOnlyIfTooFewReplicasAreInSync() throws Exception {
+        create("strict", 3, Map.of("min.insync.replicas", "3"));
+        for (int round = 0; round < 2; round++) {
+            for (Future<?> write : writeWithoutRetries()) {
+                write.get();
+            }
+            awaitPassive(BROKERS);
+        }
+        cluster.kill(1);
+        try {
+            assertThat(offsets(OffsetSpec.latest())).containsOnly(2L);
+            for (Future<?> write : writeWithoutRetries()) {
+                assertThatThrownBy(write::get).hasCauseInstanceOf(NotEnoughReplicasException.class);
+            }
+        } finally {
+            cluster.startAll(List.of(1));
+        }
+        writeToAll("all are back");
+        assertThat(offsets(OffsetSpec.latest())).containsOnly(3L);
+    }
+
+    /** A consumer that leaves a partition out of one fetch gets its record a whole fetch wait late. */
+    @Test
+    void waitingConsumersGetAWakingWriteWithoutAFetchTimeout() throws Exception {
+        create("awaited", 9, Map.of());
+        try (var stale = waitingConsumer(300_000);
+                var validating = waitingConsumer(100)) {
+            // This one learns each new epoch. Its Metadata requests need a connection on which no fetch waits.
+            validating.assign(ledLikeFirstPartition(validating));
+            var consumers = List.of(stale, validating);
+            consumers.forEach(consumer -> consumer.assignment().forEach(partition -> consumer.seek(partition, 0)));
+            for (int round = 1; round <= 4; round++) {
+                awaitPassive(BROKERS);
+                long wakeUps = wakeUps(BROKERS);
+                consumers.forEach(consumer ->
+                        assertThat(consumer.poll(Duration.ofMillis(500))).isEmpty());
+                assertThat(wakeUps(BROKERS)).isEqualTo(wakeUps);
+
+                producer.send(new ProducerRecord<>(topic, 0, "key", "value")).get();
+
+                Duration timeout = Duration.ofMillis(FETCH_WAIT_MILLIS / 2);
+                assertThat(stale.poll(timeout)).as("with an old epoch").hasSize(1);
+                assertThat(validating.poll(timeout)).as("after a validation").hasSize(1);
+            }
+            // By default, they would wait for their fetches.
+            consumers.forEach(consumer -> consumer.close(CloseOptions.timeout(Duration.ZERO)));
+        }
+    }
+
+    private KafkaConsumer<String, String> waitingConsumer(int metadataAgeMillis) {
+        return consumer(Map.of(
+                "fetch.max.wait.ms", FETCH_WAIT_MILLIS,
+                "request.timeout.ms", 2 * FETCH_WAIT_MILLIS,
+                "metadata.max.age.ms", metadataAgeMillis));
+    }
+
+    private List<TopicPartition> ledLikeFirstPartition(KafkaConsumer<String, String> consumer) {
+        Map<Integer, Integer> leaders = consumer.partitionsFor(topic).stream()
+                .collect(
+                        Collectors.toMap(it -> it.partition(), it -> it.leader().id()));
+        return partitions.stream()
+                .filter(it -> Objects.equals(leaders.get(it.partition()), leaders.get(0)))
+                .toList();
+    }
+
+    /** Returns the completed writes, one for each partition. */
+    private List<Future<?>> writeWithoutRetries() {
+        Map<String, Object> settings = Map.of("bootstrap.servers", cluster.addresses(), "retries", 0);
+        try (var once = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+            return send(once, "value");
+        }
+    }
+
     private void create(String name, int count, Map<String, String> settings) throws Exception {
         topic = name;
         partitions = IntStream.range(0, count)
@@ -262,8 +342,12 @@ class PassivationTest {
     }
 
     private List<Future<?>> send(String value) {
+        return send(producer, value);
+    }
+
+    private List<Future<?>> send(KafkaProducer<String, String> from, String value) {
         List<Future<?>> writes = new ArrayList<>();
-        partitions.forEach(to -> writes.add(producer.send(new ProducerRecord<>(topic, to.partition(), "key", value))));
+        partitions.forEach(to -> writes.add(from.send(new ProducerRecord<>(topic, to.partition(), "key", value))));
         return writes;
     }
 
@@ -274,10 +358,13 @@ class PassivationTest {
     }
 
     private KafkaConsumer<String, String> consumer() {
-        var consumer = new KafkaConsumer<>(
-                Map.<String, Object>of("bootstrap.servers", cluster.addresses()),
-                new StringDeserializer(),
-                new StringDeserializer());
+        return consumer(Map.of());
+    }
+
+    private KafkaConsumer<String, String> consumer(Map<String, Object> overrides) {
+        Map<String, Object> settings = new HashMap<>(overrides);
+        settings.put("bootstrap.servers", cluster.addresses());
+        var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
         consumer.assign(partitions);
         consumer.seekToBeginning(partitions);
         return consumer;
