@@ -16,7 +16,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.Admin;
@@ -115,7 +117,7 @@ public final class IdleMain implements Callable<Integer> {
                     cluster.kafkaSettings(),
                     Stream.concat(active.stream(), idle.stream()).toList())) {
                 for (run = 1; run <= runs; run++) {
-                    measureFirstWrites();
+                    measureFirstWrites(consumer);
                 }
                 passivate();
                 for (run = 1; run <= runs; run++) {
@@ -148,7 +150,7 @@ public final class IdleMain implements Callable<Integer> {
             record("heap per idle replica, bytes", (double) (liveHeapBytes() - before) / idle.size());
         }
 
-        /** Saves the wait for the default idle time. */
+        /** Passivates all partitions with a short idle time, and then sets a long one for the active partitions. */
         private void passivate() throws Exception {
             if (!isKafka && !idle.isEmpty()) {
                 setIdleTime("2s");
@@ -166,24 +168,35 @@ public final class IdleMain implements Callable<Integer> {
             }
         }
 
-        private void measureFirstWrites() throws Exception {
+        private void measureFirstWrites(WaitingConsumer consumer) throws Exception {
             if (idle.size() < run * FIRST_WRITES) {
                 return;
             }
             StartupMain.awaitQuiet(cluster);
             List<Double> millis = new ArrayList<>();
+            List<Double> deliveryMillis = new ArrayList<>();
             try (var producer = producer()) {
                 write(producer, active);
                 for (TopicPartition partition : idle.subList((run - 1) * FIRST_WRITES, run * FIRST_WRITES)) {
                     var unused = producer.partitionsFor(partition.topic());
+                    Future<Long> delivery = consumer.nextDeliveryNanos(partition);
                     long startNanos = System.nanoTime();
                     write(producer, List.of(partition));
-                    millis.add(1e3 * secondsSince(startNanos));
+                    long acknowledgedNanos = System.nanoTime();
+                    millis.add((acknowledgedNanos - startNanos) / 1e6);
+                    long deliveredNanos = delivery.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+                    // The consumer can have the record before the producer has its response.
+                    deliveryMillis.add(Math.max(0, deliveredNanos - acknowledgedNanos) / 1e6);
                 }
             }
+            recordPercentiles("first write", millis);
+            recordPercentiles("delivery of a first write", deliveryMillis);
+        }
+
+        private void recordPercentiles(String metric, List<Double> millis) {
             Collections.sort(millis);
-            record("first write, p50 ms", millis.get(FIRST_WRITES / 2));
-            record("first write, p99 ms", millis.get(FIRST_WRITES * 99 / 100));
+            record(metric + ", p50 ms", millis.get(FIRST_WRITES / 2));
+            record(metric + ", p99 ms", millis.get(FIRST_WRITES * 99 / 100));
         }
 
         private void restart(String signal, String metric) throws Exception {
@@ -263,10 +276,11 @@ public final class IdleMain implements Callable<Integer> {
         return (System.nanoTime() - startNanos) / 1e9;
     }
 
-    /** Kafka's consumer, which polls the ends of the partitions on its own thread. */
+    /** Kafka's consumer with its default settings, which polls the ends of the partitions on its own thread. */
     private static final class WaitingConsumer implements AutoCloseable {
         private final KafkaConsumer<byte[], byte[]> consumer;
         private final CompletableFuture<Void> polling;
+        private final Map<TopicPartition, CompletableFuture<Long>> deliveries = new ConcurrentHashMap<>();
 
         WaitingConsumer(Map<String, Object> settings, List<TopicPartition> partitions) {
             settings.remove("request.timeout.ms");
@@ -276,10 +290,22 @@ public final class IdleMain implements Callable<Integer> {
             polling = CompletableFuture.runAsync(
                     () -> {
                         while (true) {
-                            var unused = consumer.poll(Duration.ofSeconds(1));
+                            consumer.poll(Duration.ofSeconds(1)).partitions().forEach(this::onDelivered);
                         }
                     },
                     task -> new Thread(task).start());
+        }
+
+        /** Returns the {@link System#nanoTime} at which the next records of a partition arrive. */
+        Future<Long> nextDeliveryNanos(TopicPartition partition) {
+            return deliveries.computeIfAbsent(partition, any -> new CompletableFuture<>());
+        }
+
+        private void onDelivered(TopicPartition partition) {
+            CompletableFuture<Long> delivery = deliveries.remove(partition);
+            if (delivery != null) {
+                delivery.complete(System.nanoTime());
+            }
         }
 
         /** Throws if the consumer has failed. */
