@@ -3,6 +3,7 @@ package io.millrace.broker;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
+import io.millrace.common.net.PeriodicTask;
 import io.millrace.controller.config.CoordinatorCount;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -276,7 +277,7 @@ final class CoordinatorWiring {
     private static void repeat(ActorContext<?> context, String name, Duration interval, Runnable task) {
         context.spawn(
                 Behaviors.<Runnable>withTimers(timers -> {
-                    timers.startTimerWithFixedDelay(task, interval);
+                    timers.startTimerWithFixedDelay(PeriodicTask.retrying(name, task), interval);
                     return Behaviors.receiveMessage(check -> {
                         check.run();
                         return Behaviors.same();

@@ -5,13 +5,17 @@ import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyP
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
+import akka.stream.stage.TimerGraphStageLogic;
 import com.tngtech.archunit.base.DescribedPredicate;
+import com.tngtech.archunit.core.domain.JavaClasses;
+import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.core.importer.Location;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import io.millrace.common.net.PeriodicTask;
 import io.millrace.node.storage.DiskMonitor;
 
 /** Architecture rules for the packages of the modules store, tiering, node, coordinator, api and broker. */
@@ -132,6 +136,25 @@ class ArchitectureTest {
             .should()
             .dependOnClassesThat()
             .resideInAPackage("software.amazon..");
+
+    @ArchTest
+    static void periodicTasksHaveAFailurePolicy(JavaClasses upperModules) {
+        ArchRule rule = noClasses()
+                .that()
+                .doNotBelongToAnyOf(PeriodicTask.class)
+                .and()
+                .areNotAssignableTo(TimerGraphStageLogic.class) // An exception fails the stream.
+                .should()
+                .accessTargetWhere(DescribedPredicate.describe("a scheduler repeats a task", access -> access.getName()
+                        .matches("scheduleWithFixedDelay|scheduleAtFixedRate")))
+                .because("an exception would silently cancel the task; use PeriodicTask");
+        rule.check(upperModules);
+        rule.check(new ClassFileImporter()
+                .withImportOption(new ImportOption.DoNotIncludeTests())
+                .withImportOption(new NoTestJars())
+                .importPackages(
+                        "io.millrace.common", "io.millrace.raft", "io.millrace.partition", "io.millrace.controller"));
+    }
 
     /** The simulation and the offline tools run this code without an actor system. */
     @ArchTest

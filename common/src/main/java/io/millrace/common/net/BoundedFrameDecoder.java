@@ -319,7 +319,8 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     /** One timer serves consecutive frames, so a busy connection does not schedule a task for each of them. */
     private void scheduleTimer() {
         if (timer == null && hasDeadline && reading) {
-            timer = context().executor().schedule(this::onTimer, deadlineNanos - nowNanos(), TimeUnit.NANOSECONDS);
+            Runnable check = PeriodicTask.closing(context().channel(), this::onTimer);
+            timer = context().executor().schedule(check, deadlineNanos - nowNanos(), TimeUnit.NANOSECONDS);
         }
     }
 

@@ -9,6 +9,8 @@ import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 
@@ -75,6 +77,18 @@ public final class EventLoops {
         } catch (RejectedExecutionException e) {
             // The shutdown has closed all connections of the loop, so the task has nothing left to do.
         }
+    }
+
+    /**
+     * Returns a stage that completes when the first loop of a group has ended. A loop survives the exceptions of its
+     * tasks and handlers, but not an error in Netty's own I/O code. Netty does not replace it then.
+     */
+    public static CompletionStage<Void> whenAnyEnds(EventLoopGroup group) {
+        CompletableFuture<Void> ended = new CompletableFuture<>();
+        for (EventExecutor loop : group) {
+            var unused = loop.terminationFuture().addListener(terminated -> ended.complete(null));
+        }
+        return ended;
     }
 
     /** Closes all connections of a group and waits for its threads to end. Must not be called from the group. */

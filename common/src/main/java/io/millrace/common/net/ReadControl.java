@@ -7,7 +7,6 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import java.util.function.IntConsumer;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
@@ -87,8 +86,7 @@ public final class ReadControl extends ChannelDuplexHandler {
     /** Sets whether a frame of this connection waits for its admission. Idempotent. */
     public void setWaiting(boolean waiting) {
         if (waiting && ticks == null) {
-            long nanos = ReceiveMemoryPool.TICK.toNanos();
-            ticks = channel.eventLoop().scheduleWithFixedDelay(this::tick, nanos, nanos, TimeUnit.NANOSECONDS);
+            ticks = PeriodicTask.closing(channel, this::tick).start(channel.eventLoop(), ReceiveMemoryPool.TICK);
         } else if (!waiting && ticks != null) {
             ticks.cancel(false);
             ticks = null;

@@ -1,6 +1,7 @@
 package io.millrace.raft.transport;
 
 import io.millrace.common.net.EventLoops;
+import io.millrace.common.net.PeriodicTask;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.common.net.ReceiveMemoryPool;
 import io.millrace.common.pacing.Backoff;
@@ -29,6 +30,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -204,13 +206,18 @@ public final class PeerConnections implements PeerTransport, Closeable {
             throw bound.cause() instanceof IOException cause ? cause : new IOException(bound.cause());
         }
         this.port = ((InetSocketAddress) bound.channel().localAddress()).getPort();
-        var unused = controlLoop.scheduleWithFixedDelay(
-                this::checkConnections, 0, settings.tick().toMillis(), TimeUnit.MILLISECONDS);
+        var unused = PeriodicTask.retrying("peer-connection-check", this::checkConnections)
+                .start(controlLoop, Duration.ZERO, settings.tick());
     }
 
     /** Returns the port that peers connect to. */
     public int port() {
         return port;
+    }
+
+    /** Returns a stage that completes when the first I/O thread has ended. */
+    public CompletionStage<Void> whenAnyThreadEnds() {
+        return EventLoops.whenAnyEnds(loops);
     }
 
     int threads() {
@@ -450,22 +457,18 @@ public final class PeerConnections implements PeerTransport, Closeable {
     }
 
     private void checkConnections() {
-        try {
-            ticks++;
-            for (PeerRoute route : routes().values()) {
-                if (!route.isDirect()) {
-                    addPeer(route.peer());
-                }
+        ticks++;
+        for (PeerRoute route : routes().values()) {
+            if (!route.isDirect()) {
+                addPeer(route.peer());
             }
-            if (ticks % TICKS_PER_TIMEOUT == 0) {
-                monitor.linkedPeers().keySet().forEach(this::addPeer);
-            }
-            peers.forEach(this::checkConnection);
-            monitor.onTick(peers.keySet());
-            monitor.setEntryMemory(entryMemoryBytes.getAsLong());
-        } catch (RuntimeException e) { // An exception would cancel the periodic task.
-            LOG.warn("Cannot check the peer connections", e);
         }
+        if (ticks % TICKS_PER_TIMEOUT == 0) {
+            monitor.linkedPeers().keySet().forEach(this::addPeer);
+        }
+        peers.forEach(this::checkConnection);
+        monitor.onTick(peers.keySet());
+        monitor.setEntryMemory(entryMemoryBytes.getAsLong());
     }
 
     private void checkConnection(int brokerId, Peer peer) {

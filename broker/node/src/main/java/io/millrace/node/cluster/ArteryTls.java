@@ -6,6 +6,7 @@ import akka.cluster.Cluster;
 import akka.cluster.Member;
 import akka.remote.artery.tcp.SSLEngineProvider;
 import akka.remote.artery.tcp.SSLEngineProviderSetup;
+import io.millrace.common.net.PeriodicTask;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.partition.hosting.BrokerRole;
@@ -49,12 +50,8 @@ public final class ArteryTls implements SSLEngineProvider {
     /** Returns the setup that makes Artery use this class if its transport is {@code tls-tcp}. */
     public static Setup setup(BrokerTls tls, ClusterPortHandshakes handshakes) {
         return SSLEngineProviderSetup.create(system -> {
-            system.scheduler()
-                    .scheduleWithFixedDelay(
-                            DEADLINE_CHECK_INTERVAL,
-                            DEADLINE_CHECK_INTERVAL,
-                            handshakes::abortExpired,
-                            system.dispatcher());
+            PeriodicTask.retrying("cluster-handshake-deadlines", handshakes::abortExpired)
+                    .start(system, DEADLINE_CHECK_INTERVAL);
             return new ArteryTls(tls, handshakes, (host, port) -> brokerAt(system, host, port));
         });
     }

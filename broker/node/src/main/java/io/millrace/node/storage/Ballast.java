@@ -1,5 +1,6 @@
 package io.millrace.node.storage;
 
+import io.millrace.common.net.PeriodicTask;
 import io.millrace.node.config.DiskReserve;
 import io.millrace.raft.journal.JournalFreeSpace;
 import io.millrace.raft.log.redo.RedoLog;
@@ -7,10 +8,10 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,7 +26,7 @@ public final class Ballast implements AutoCloseable {
     private static final long RELEASE_BELOW_BYTES = JournalFreeSpace.BYTES_MIN + (4 << 20);
 
     /** The start of a broker should not compete with this write. */
-    private static final long FIRST_CHECK_SECONDS = 5;
+    private static final Duration FIRST_CHECK_DELAY = Duration.ofSeconds(5);
 
     private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor(task -> {
         Thread created = new Thread(task, "ballast");
@@ -35,8 +36,8 @@ public final class Ballast implements AutoCloseable {
 
     /** Creates and deletes the file as the free space changes, until this is closed. */
     public void maintain(Path directory, DiskReserve reserve) {
-        var unused = thread.scheduleWithFixedDelay(
-                () -> update(directory, reserve), FIRST_CHECK_SECONDS, 1, TimeUnit.SECONDS);
+        var unused = PeriodicTask.retrying("ballast", () -> update(directory, reserve))
+                .start(thread, FIRST_CHECK_DELAY, Duration.ofSeconds(1));
     }
 
     private static void update(Path directory, DiskReserve reserve) {

@@ -1,6 +1,7 @@
 package io.millrace.raft.log.redo;
 
 import io.millrace.common.dispatch.TaskBatch;
+import io.millrace.common.net.PeriodicTask;
 import io.millrace.raft.log.segment.SegmentHeader;
 import io.millrace.raft.log.segment.SegmentWriter;
 import io.millrace.raft.log.storage.DiskOperations;
@@ -19,6 +20,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashMap;
@@ -188,8 +190,8 @@ public final class RedoLog implements AutoCloseable {
                 System::nanoTime);
         RedoLog log =
                 new RedoLog(storage, replicas, table, bytesMax, threads, new SecureRandom()::nextLong, fsyncNanos);
-        var unused = checkpoints.scheduleWithFixedDelay(
-                log::checkpoint, CHECKPOINT_SECONDS, CHECKPOINT_SECONDS, TimeUnit.SECONDS);
+        var unused = PeriodicTask.retrying("redo-checkpoint", log::checkpoint)
+                .start(checkpoints, Duration.ofSeconds(CHECKPOINT_SECONDS));
         return log;
     }
 

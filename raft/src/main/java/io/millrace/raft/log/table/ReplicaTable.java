@@ -1,5 +1,6 @@
 package io.millrace.raft.log.table;
 
+import io.millrace.common.net.PeriodicTask;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.log.storage.StorageFile;
 import io.millrace.raft.log.table.TableFile.RowKey;
@@ -8,6 +9,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.file.NoSuchFileException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -15,7 +17,6 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -98,8 +99,8 @@ public final class ReplicaTable implements AutoCloseable {
         synchronized (flushLock) {
             flush();
             flusher = Executors.newSingleThreadScheduledExecutor(new DefaultThreadFactory(FILE, true));
-            var unused = flusher.scheduleWithFixedDelay(
-                    this::flushOrWarn, FLUSH_INTERVAL_MILLIS, FLUSH_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+            var unused = PeriodicTask.retrying("replica-table-flush", this::flushOrWarn)
+                    .start(flusher, Duration.ofMillis(FLUSH_INTERVAL_MILLIS));
         }
     }
 

@@ -1,5 +1,6 @@
 package io.millrace.node.cluster.progress;
 
+import io.millrace.common.net.PeriodicTask;
 import io.millrace.common.net.RunningClock;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.quorum.MetadataView;
@@ -17,7 +18,6 @@ import java.util.TreeMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -80,9 +80,10 @@ public final class ProgressMonitor implements AutoCloseable {
         this.timeout = timeout;
         this.onServingChanged = onServingChanged;
         this.rules = new WithdrawalRules(timeout.toMillis());
-        long probeMillis = timeout.toMillis() / PROBES_PER_TIMEOUT;
-        var unused = threads.scheduleWithFixedDelay(this::probeDisk, probeMillis, probeMillis, TimeUnit.MILLISECONDS);
-        var unusedToo = threads.scheduleWithFixedDelay(this::step, 0, STEP_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+        var unused = PeriodicTask.retrying("disk-probe", this::probeDisk)
+                .start(threads, timeout.dividedBy(PROBES_PER_TIMEOUT));
+        var unusedToo =
+                PeriodicTask.retrying("progress-check", this::step).start(threads, Duration.ZERO, STEP_INTERVAL);
     }
 
     /**
@@ -121,24 +122,20 @@ public final class ProgressMonitor implements AutoCloseable {
     }
 
     private void step() {
-        try {
-            boolean served = rules.mayServe();
-            long nowMillis = clock.millis();
-            ClusterMetadata metadata = sources.metadata.current();
-            rules.step(
-                    nowMillis,
-                    new WithdrawalRules.Observation(
-                            delayMillis(nowMillis),
-                            dispatcher == null ? Long.MAX_VALUE : metadata.appliedIndex(),
-                            healthyPeers(),
-                            metadata.quorum().voters(),
-                            metadata.brokers().keySet()));
-            announce(new PeerHealth(rules.status(), metadata.appliedIndex(), problem()));
-            if (served != rules.mayServe()) {
-                onServingChanged.accept(served ? Optional.of(own.problem()) : Optional.empty());
-            }
-        } catch (RuntimeException e) { // An exception would cancel the periodic task.
-            LOG.error("Cannot check this broker's progress", e);
+        boolean served = rules.mayServe();
+        long nowMillis = clock.millis();
+        ClusterMetadata metadata = sources.metadata.current();
+        rules.step(
+                nowMillis,
+                new WithdrawalRules.Observation(
+                        delayMillis(nowMillis),
+                        dispatcher == null ? Long.MAX_VALUE : metadata.appliedIndex(),
+                        healthyPeers(),
+                        metadata.quorum().voters(),
+                        metadata.brokers().keySet()));
+        announce(new PeerHealth(rules.status(), metadata.appliedIndex(), problem()));
+        if (served != rules.mayServe()) {
+            onServingChanged.accept(served ? Optional.of(own.problem()) : Optional.empty());
         }
     }
 

@@ -59,6 +59,8 @@ public final class ConnectionQuota {
     private void closeExcess() {
         List<Lease> excess = new ArrayList<>();
         synchronized (this) {
+            checkScheduled = false;
+            scheduleCheck(); // First, so that an exception below cannot end the checks.
             for (Principal principal : List.copyOf(leases.keySet())) {
                 Set<Lease> held = leases.getOrDefault(principal, Set.of());
                 int limit = limits.applyAsInt(principal);
@@ -68,8 +70,6 @@ public final class ConnectionQuota {
                     excess.addAll(newest);
                 }
             }
-            checkScheduled = false;
-            scheduleCheck();
         }
         excess.forEach(lease -> lease.disconnect.run());
     }

@@ -1,5 +1,6 @@
 package io.millrace.node.security.tls;
 
+import io.millrace.common.net.PeriodicTask;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.SecuritySettings;
 import io.millrace.node.security.tls.BoringSslContexts.Role;
@@ -15,6 +16,7 @@ import java.net.UnknownHostException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.cert.X509Certificate;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -24,7 +26,6 @@ import java.util.OptionalInt;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import javax.net.ssl.SSLEngine;
@@ -105,10 +106,9 @@ public final class BrokerTls implements AutoCloseable {
             BrokerTls tls = new BrokerTls(files, settings.brokerId(), settings.clientListener(), settings.dataDir());
             tls.selectProvider();
             tls.logLoaded();
-            long millis = files.reloadInterval().toMillis();
-            var unused = tls.reloader.scheduleWithFixedDelay(tls::reload, millis, millis, TimeUnit.MILLISECONDS);
-            var unusedToo = tls.reloader.scheduleWithFixedDelay(
-                    tls.revocations::refresh, 0, REVOCATION_CHECK_MILLIS, TimeUnit.MILLISECONDS);
+            var unused = PeriodicTask.retrying("tls-reload", tls::reload).start(tls.reloader, files.reloadInterval());
+            var unusedToo = PeriodicTask.retrying("revocation-check", tls.revocations::refresh)
+                    .start(tls.reloader, Duration.ZERO, Duration.ofMillis(REVOCATION_CHECK_MILLIS));
             return tls;
         });
     }
@@ -306,7 +306,7 @@ public final class BrokerTls implements AutoCloseable {
                 logLoaded();
             }
             reloadFailure = Optional.empty();
-        } catch (IOException | RuntimeException e) { // an exception would also end the periodic reloads
+        } catch (IOException | RuntimeException e) {
             Optional<String> failure =
                     Optional.of(e instanceof IOException ? String.valueOf(e.getMessage()) : e.toString());
             if (!failure.equals(reloadFailure)) {

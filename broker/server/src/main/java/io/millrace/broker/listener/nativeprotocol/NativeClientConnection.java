@@ -11,6 +11,7 @@ import io.millrace.common.net.BoundedFrameDecoder.OversizePolicy;
 import io.millrace.common.net.BoundedFrameDecoder.OversizedFrame;
 import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.FrameRejectedException;
+import io.millrace.common.net.PeriodicTask;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
@@ -30,7 +31,6 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
@@ -163,13 +163,8 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
             connection.handshakeCompleted();
             respondToHandshake(NativeHandshakeResponse.newBuilder());
             if (service.authenticator().isEnabled()) {
-                long periodNanos = connection.receiveTimeout().toNanos() / CHECKS_PER_RECEIVE_TIMEOUT;
-                expiryChecks = channel.eventLoop()
-                        .scheduleWithFixedDelay(
-                                NativeClientConnection.this::finishIfExpired,
-                                periodNanos,
-                                periodNanos,
-                                TimeUnit.NANOSECONDS);
+                expiryChecks = PeriodicTask.closing(channel, NativeClientConnection.this::finishIfExpired)
+                        .start(channel.eventLoop(), connection.receiveTimeout().dividedBy(CHECKS_PER_RECEIVE_TIMEOUT));
             }
             updateReading();
         }

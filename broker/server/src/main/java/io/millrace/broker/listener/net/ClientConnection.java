@@ -1,6 +1,7 @@
 package io.millrace.broker.listener.net;
 
 import io.millrace.common.net.EventLoops;
+import io.millrace.common.net.PeriodicTask;
 import io.millrace.common.net.ReceiveMemoryPool;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.config.BrokerSettings.PortLimits;
@@ -280,7 +281,8 @@ public final class ClientConnection {
     private void schedule(long delayNanos) {
         cancelTimer();
         if (channel.isOpen()) {
-            timer = channel.eventLoop().schedule(this::onTimer, delayNanos, TimeUnit.NANOSECONDS);
+            timer = channel.eventLoop()
+                    .schedule(PeriodicTask.closing(channel, this::onTimer), delayNanos, TimeUnit.NANOSECONDS);
         }
     }
 

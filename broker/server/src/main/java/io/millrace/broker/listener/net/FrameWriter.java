@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.net;
 
+import io.millrace.common.net.PeriodicTask;
 import io.millrace.common.net.ReceiveMemoryPool;
 import io.millrace.raft.log.FileSlice;
 import io.netty.buffer.ByteBuf;
@@ -192,7 +193,8 @@ public final class FrameWriter {
                         "it has not read its responses for " + timeoutMillis + " ms (millrace.client.receive-timeout)");
             }
         };
-        stallTimer = channel.eventLoop().schedule(check, timeoutMillis, TimeUnit.MILLISECONDS);
+        stallTimer = channel.eventLoop()
+                .schedule(PeriodicTask.closing(channel, check), timeoutMillis, TimeUnit.MILLISECONDS);
     }
 
     private int fileBytesSent() {

@@ -5,6 +5,7 @@ import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.ConnectionAuthenticator;
 import io.millrace.common.net.ClientText;
 import io.millrace.common.net.EventLoops;
+import io.millrace.common.net.PeriodicTask;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.common.net.ReceiveMemoryPool;
 import io.netty.buffer.ByteBuf;
@@ -28,7 +29,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
@@ -167,9 +167,8 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
                         GrpcConnectionHandlerBuilder.CONNECTION_WINDOW_BYTES - Http2CodecUtil.DEFAULT_WINDOW_SIZE);
         long periodNanos =
                 Math.min(client.receiveTimeout().toNanos(), PING_AFTER.toNanos()) / CHECKS_PER_RECEIVE_TIMEOUT;
-        deadlineChecks = added.executor()
-                .scheduleWithFixedDelay(
-                        () -> checkDeadlines(periodNanos), periodNanos, periodNanos, TimeUnit.NANOSECONDS);
+        deadlineChecks = PeriodicTask.closing(added.channel(), () -> checkDeadlines(periodNanos))
+                .start(added.executor(), Duration.ofNanos(periodNanos));
     }
 
     @Override
