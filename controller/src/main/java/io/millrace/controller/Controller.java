@@ -2,8 +2,10 @@ package io.millrace.controller;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
+import akka.actor.typed.ChildFailed;
 import akka.actor.typed.PostStop;
 import akka.actor.typed.PreRestart;
+import akka.actor.typed.Terminated;
 import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
@@ -227,9 +229,16 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
                 .onMessage(EpochClaim.Timer.class, this::onClaimTimer)
                 .onMessageEquals(Tick.BALANCE, this::onBalanceTick)
                 .onMessageEquals(Tick.CHECK, this::onCheckTick)
+                .onSignal(ChildFailed.class, Controller::onTransferFailed)
+                .onSignal(Terminated.class, transferEnded -> this)
                 .onSignal(PreRestart.class, restarting -> onStop())
                 .onSignal(PostStop.class, stopped -> onStop())
                 .build();
+    }
+
+    /** Restarts the controller, which would otherwise wait forever for the result of this transfer. */
+    private static Behavior<ControllerCommand> onTransferFailed(ChildFailed failed) {
+        throw new IllegalStateException("The actor of a leader transfer has failed", failed.getCause());
     }
 
     // The controller epoch

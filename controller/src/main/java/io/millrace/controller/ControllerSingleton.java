@@ -2,7 +2,9 @@ package io.millrace.controller;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
+import akka.actor.typed.BehaviorInterceptor;
 import akka.actor.typed.SupervisorStrategy;
+import akka.actor.typed.TypedActorContext;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Adapter;
 import akka.actor.typed.javadsl.Behaviors;
@@ -11,6 +13,8 @@ import akka.cluster.singleton.ClusterSingletonManagerSettings;
 import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.controller.api.ControllerCommand;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -34,9 +38,10 @@ public final class ControllerSingleton {
     public ControllerSingleton(ActorContext<?> parent, long generation, Behavior<ControllerCommand> controller) {
         Behavior<ControllerCommand> supervised = Behaviors.setup(context -> {
             local = Optional.of(context.getSelf());
-            return Behaviors.supervise(controller)
-                    .onFailure(
-                            SupervisorStrategy.restartWithBackoff(Duration.ofSeconds(1), Duration.ofSeconds(10), 0.2));
+            SupervisorStrategy restart =
+                    SupervisorStrategy.restartWithBackoff(Duration.ofSeconds(1), Duration.ofSeconds(10), 0.2);
+            return Behaviors.intercept(
+                    StopObserver::new, Behaviors.supervise(controller).onFailure(restart));
         });
         this.parent = parent;
         this.manager = Adapter.actorOf(
@@ -49,13 +54,39 @@ public final class ControllerSingleton {
                 "controller-" + generation);
     }
 
-    /** Returns the controller if it has started on this broker. It stays until the broker leaves. Thread-safe. */
+    /** Returns the controller if it has started on this broker, and was not asked to stop. Thread-safe. */
     public Optional<ActorRef<ControllerCommand>> local() {
         return local;
+    }
+
+    /** Returns the actors that must be running: the manager, and the {@link #local} controller. */
+    public List<ActorRef<?>> actors() {
+        List<ActorRef<?>> actors = new ArrayList<>();
+        actors.add(Adapter.toTyped(manager));
+        local.ifPresent(actors::add);
+        return actors;
     }
 
     /** Stops the manager and the controller. Only the parent actor may call this. */
     public void stop() {
         Adapter.stop(parent, manager);
+    }
+
+    /** The interceptor that notices when the manager stops the controller, in order to move it to another broker. */
+    private final class StopObserver extends BehaviorInterceptor<ControllerCommand, ControllerCommand> {
+        StopObserver() {
+            super(ControllerCommand.class);
+        }
+
+        @Override
+        public Behavior<ControllerCommand> aroundReceive(
+                TypedActorContext<ControllerCommand> context,
+                ControllerCommand message,
+                ReceiveTarget<ControllerCommand> target) {
+            if (message instanceof ControllerCommand.Stop) {
+                local = Optional.empty();
+            }
+            return target.apply(context, message);
+        }
     }
 }

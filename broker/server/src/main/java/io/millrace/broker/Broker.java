@@ -2,6 +2,7 @@ package io.millrace.broker;
 
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorSystem;
+import io.millrace.common.supervision.ComponentFailure;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.cluster.membership.RejoinPolicy;
 import io.millrace.node.config.BrokerSettings;
@@ -57,7 +58,7 @@ public final class Broker implements AutoCloseable {
             REFUSED,
             /** The configuration conflicts with the cluster that the broker found. */
             MISCONFIGURED,
-            /** A fatal error occurred, such as a class that cannot be loaded. */
+            /** An essential component has failed, or a fatal error occurred, such as a missing class. */
             FAILED,
             /** The broker was detached from the Akka cluster, and has stopped gracefully in order to rejoin. */
             REJOINING,
@@ -179,15 +180,25 @@ public final class Broker implements AutoCloseable {
                     ? new Termination(Termination.Kind.OUT_OF_SPACE, "The disk is full: " + error.operation())
                     : new Termination(Termination.Kind.DISK_ERROR, "The disk has failed: " + error.operation());
         }
-        if (reason.isPresent() && reason.get().equals(CoordinatedShutdown.actorSystemTerminateReason())) {
+        if (reason.isPresent() && reason.get() instanceof ComponentFailure failure) {
+            return new Termination(Termination.Kind.FAILED, failure.message());
+        }
+        if (reason.isPresent() && reason.get().equals(CoordinatedShutdown.clusterDowningReason())) {
+            // A downed broker keeps running, so Akka gives this reason only when its cluster actors have ended.
             return new Termination(
-                    Termination.Kind.FAILED, "This broker cannot continue after a fatal error; see the log above");
+                    Termination.Kind.FAILED,
+                    ComponentFailure.ofActor("/system/cluster", null).message());
         }
         if (reason.isPresent() && reason.get() instanceof Rejoin) {
             return new Termination(
                     Termination.Kind.REJOINING, "All brokers are healthy, so this one can rejoin the Akka cluster");
         }
-        return new Termination(Termination.Kind.STOPPED, "stopped");
+        if (reason.isPresent()
+                && (reason.get() instanceof Closed || reason.get().equals(CoordinatedShutdown.jvmExitReason()))) {
+            return new Termination(Termination.Kind.STOPPED, "stopped");
+        }
+        return new Termination(
+                Termination.Kind.FAILED, "This broker cannot continue after a fatal error; see the log above");
     }
 
     private static void logReady(BrokerSettings settings, long startedNanos, long systemNanos) {

@@ -45,7 +45,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The broker's root actor. It starts the modules, each on top of the previous one, drives the startup
- * sequence, and shuts the broker down when it must not continue.
+ * sequence, and shuts the broker down when it must not continue. {@link ChildWatcher} watches its children.
  *
  * <p>A broker is ready when it has caught up on the metadata, joined the cluster, registered with the controller and
  * bound its client port. These steps run partly in parallel; {@link Readiness} tracks which of them are missing.
@@ -96,8 +96,10 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private boolean tieringStarted;
 
     static Behavior<Command> create(ProcessResources resources) {
-        return Behaviors.setup(
-                context -> Behaviors.withTimers(timers -> new BrokerGuardian(context, timers, resources)));
+        return Behaviors.intercept(
+                ChildWatcher::new,
+                Behaviors.setup(
+                        context -> Behaviors.withTimers(timers -> new BrokerGuardian(context, timers, resources))));
     }
 
     private BrokerGuardian(ActorContext<Command> context, TimerScheduler<Command> timers, ProcessResources resources) {
@@ -133,6 +135,8 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         ApiWiring api = new ApiWiring(context, resources, node, coordinators);
         this.health = api.health;
         bindListeners(api.apis);
+        resources.listeners.watchThreads(system);
+        context.spawn(SystemActorWatcher.create(readiness.whenReady()), "system-watch");
     }
 
     private void subscribeToEvents() {

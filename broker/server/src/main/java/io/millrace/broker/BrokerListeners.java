@@ -14,6 +14,7 @@ import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.ConnectionLimits;
 import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.common.dispatch.ClientDispatchers;
+import io.millrace.common.supervision.ComponentFailure;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.capacity.CapacityRegistry;
 import io.millrace.node.capacity.WorkBacklog;
@@ -90,6 +91,14 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
                 CoordinatedShutdown.PhaseServiceRequestsDone(), "drain-client-requests", () -> clients.shutDown(DRAIN)
                         .thenApply(closed -> Done.getInstance()));
         return clients.bind(live.get().clientListener(), protocols);
+    }
+
+    /** Makes the broker exit if one of the ports loses an I/O thread. */
+    void watchThreads(ActorSystem<?> system) {
+        var unused = peers.whenAnyThreadEnds()
+                .thenRun(() -> new ComponentFailure("a thread of the replication port", null).escalate(system));
+        var unusedToo = clients.whenAnyThreadEnds()
+                .thenRun(() -> new ComponentFailure("a thread of the client port", null).escalate(system));
     }
 
     void enforceRevocations(MetadataView metadata) {

@@ -6,6 +6,7 @@ import akka.actor.typed.Behavior;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.Adapter;
 import akka.actor.typed.javadsl.Behaviors;
+import io.millrace.common.supervision.ComponentFailure;
 import java.time.Duration;
 
 /**
@@ -14,6 +15,8 @@ import java.time.Duration;
  * <p>When the broker's own actors have stopped, Akka waits for the streams of its remoting to complete. On rare
  * occasions, one with a TLS connection never does. The broker would then neither exit cleanly nor restart within its
  * process. This actor stops Akka's remaining actors, as Akka itself does after that wait. That also closes their ports.
+ *
+ * <p>It also reports a guardian that has stopped outside of a shutdown.
  */
 final class SystemTerminator {
     /** Remoting needs up to a second to flush its last messages. */
@@ -36,6 +39,7 @@ final class SystemTerminator {
             context.watchWith(Adapter.toTyped(system.guardian()), Command.GUARDIAN_STOPPED);
             return Behaviors.receive(Command.class)
                     .onMessageEquals(Command.GUARDIAN_STOPPED, () -> {
+                        ComponentFailure.ofActor("/user", null).escalate(context.getSystem());
                         context.setReceiveTimeout(REMOTING_TIMEOUT, Command.TIMED_OUT);
                         return Behaviors.same();
                     })

@@ -57,10 +57,10 @@ public final class LeaderTransferActor extends AbstractBehavior<LeaderTransferAc
     private int currentBroker;
     private TransferFailure lastFailure = TransferFailure.NO_LEADER;
 
-    /** Returns a starter that runs each transfer in a child of {@code parent}, and must be called by that actor. */
+    /** Returns a starter that runs each transfer in a watched child of {@code parent}. Only that actor may call it. */
     public static LeaderBalanceManager.TransferStarter starter(
             ActorContext<?> parent, PeerRouter replicas, ActorRef<Result> replyTo) {
-        return (id, topic, move) -> parent.spawnAnonymous(create(id, replicas, topic, move, replyTo));
+        return (id, topic, move) -> parent.watch(parent.spawnAnonymous(create(id, replicas, topic, move, replyTo)));
     }
 
     private static Behavior<Command> create(

@@ -228,7 +228,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(ReplicaMessage.Open.class, open -> this)
                 .onMessage(ReplicaMessage.Delete.class, this::onDelete)
                 .onSignal(ChildFailed.class, this::onRaftFailed)
-                .onSignal(Terminated.class, ended -> onRaftTerminated())
+                .onSignal(Terminated.class, ended -> onRaftTerminated("has stopped"))
                 .onSignal(PostStop.class, stopped -> onPostStop())
                 .build();
     }
@@ -540,11 +540,11 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
 
     private Behavior<ReplicaMessage> onRaftFailed(ChildFailed failed) {
         StorageFailure.publishIfJournalFailed(failed.getCause(), getContext().getSystem());
-        return onRaftTerminated();
+        return onRaftTerminated("has stopped with " + failed.getCause());
     }
 
-    private Behavior<ReplicaMessage> onRaftTerminated() {
-        return restartsOnTermination ? Behaviors.stopped() : fail("its Raft member has stopped", null);
+    private Behavior<ReplicaMessage> onRaftTerminated(String outcome) {
+        return restartsOnTermination ? Behaviors.stopped() : fail("its Raft member " + outcome, null);
     }
 
     private Behavior<ReplicaMessage> onPostStop() {

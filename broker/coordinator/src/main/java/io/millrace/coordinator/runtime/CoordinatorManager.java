@@ -2,12 +2,15 @@ package io.millrace.coordinator.runtime;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
+import akka.actor.typed.ChildFailed;
 import akka.actor.typed.DispatcherSelector;
+import akka.actor.typed.Terminated;
 import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import io.millrace.common.dispatch.ClientDispatchers;
+import io.millrace.common.supervision.ComponentFailure;
 import io.millrace.node.routing.LeaderDirectory;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
@@ -22,6 +25,9 @@ import java.util.Optional;
  * An actor that runs a coordinator for each locally led partition of a coordinator's topic. Leader observations pass
  * through it before they reach the leader directory. For such a partition it delays the observation until the
  * coordinator is ready, and then publishes the coordinator as the leader's address.
+ *
+ * <p>A coordinator handles its own exceptions. If one fails nevertheless, the broker exits. A replacement in the same
+ * term could load the log before the writes in flight are committed.
  */
 public final class CoordinatorManager extends AbstractBehavior<CoordinatorManager.Command> {
     public sealed interface Command {}
@@ -62,6 +68,8 @@ public final class CoordinatorManager extends AbstractBehavior<CoordinatorManage
         return newReceiveBuilder()
                 .onMessage(Observed.class, this::onObserved)
                 .onMessage(Ready.class, this::onReady)
+                .onSignal(ChildFailed.class, failed -> ComponentFailure.onTerminated(getContext(), failed))
+                .onSignal(Terminated.class, lostLeadership -> this)
                 .build();
     }
 
@@ -101,6 +109,7 @@ public final class CoordinatorManager extends AbstractBehavior<CoordinatorManage
                 () -> self.tell(new Ready(observed.replica(), context.getSelf()))));
         ActorRef<ReplicaMessage> actor =
                 getContext().spawnAnonymous(coordinator, DispatcherSelector.fromConfig(ClientDispatchers.COORDINATORS));
+        getContext().watch(actor);
         update(new Running(actor, observed, false));
     }
 

@@ -3,8 +3,10 @@ package io.millrace.node.replicas;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
+import akka.actor.typed.Terminated;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
+import io.millrace.common.supervision.ComponentFailure;
 import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSetting;
@@ -246,21 +248,31 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                 : OptionalLong.of(route.peer().bootId());
     }
 
-    /** Like a shard, it starts the replica on demand. It drops messages until the data directory has a cluster. */
+    /**
+     * Like a shard, it starts the replica on demand. It drops messages until the data directory has a cluster. The
+     * replica's supervisor ends only after a bug, and the broker then exits.
+     */
     private Behavior<ReplicaMessage> metadataHost(ReplicaContext context) {
         ReplicaId id = MetadataReplica.idOn(settings.brokerId());
-        return Behaviors.receive((host, message) -> {
-            host.getChild("replica")
-                    .map(ActorRef::<ReplicaMessage>unsafeUpcast)
-                    .or(() -> directory
-                            .cluster()
-                            .map(cluster -> host.spawn(
-                                    metadataBehavior(id, cluster.identity(), context),
-                                    "replica",
-                                    DispatcherSelector.sameAsParent())))
-                    .ifPresent(replica -> replica.tell(message));
-            return Behaviors.same();
-        });
+        return Behaviors.receive(
+                (host, message) -> {
+                    host.getChild("replica")
+                            .map(ActorRef::<ReplicaMessage>unsafeUpcast)
+                            .or(() -> directory
+                                    .cluster()
+                                    .map(cluster -> host.spawn(
+                                            metadataBehavior(id, cluster.identity(), context),
+                                            "replica",
+                                            DispatcherSelector.sameAsParent())))
+                            .ifPresent(replica -> {
+                                host.watch(replica);
+                                replica.tell(message);
+                            });
+                    return Behaviors.same();
+                },
+                (host, signal) -> signal instanceof Terminated ended
+                        ? ComponentFailure.onTerminated(host, ended)
+                        : Behaviors.same());
     }
 
     @Override

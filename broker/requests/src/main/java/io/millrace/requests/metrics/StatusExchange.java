@@ -91,7 +91,8 @@ public final class StatusExchange {
                 return Behaviors.same();
             });
         });
-        context.spawn(Behaviors.supervise(sampler).onFailure(SupervisorStrategy.resume()), "status-sampler");
+        // The sampler and the reporters have no state, so a restart loses only one sample or response.
+        context.spawn(Behaviors.supervise(sampler).onFailure(SupervisorStrategy.restart()), "status-sampler");
     }
 
     private static ActorRef<StatusRequest> serve(ActorContext<?> context, String name, Supplier<BrokerStatus> status) {
@@ -99,8 +100,8 @@ public final class StatusExchange {
             request.replyTo().tell(status.get());
             return Behaviors.same();
         });
-        ActorRef<StatusRequest> reporter =
-                context.spawn(Behaviors.supervise(behavior).onFailure(SupervisorStrategy.resume()), name + "-reporter");
+        ActorRef<StatusRequest> reporter = context.spawn(
+                Behaviors.supervise(behavior).onFailure(SupervisorStrategy.restart()), name + "-reporter");
         PeerMessaging.of(context.getSystem()).register(name, StatusRequest.class, reporter::tell);
         return reporter;
     }

@@ -2,6 +2,8 @@ package io.millrace.partition.hosting;
 
 import akka.actor.typed.Behavior;
 import akka.actor.typed.PostStop;
+import akka.actor.typed.PreRestart;
+import akka.actor.typed.SupervisorStrategy;
 import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
@@ -75,8 +77,10 @@ public final class Scrubber extends AbstractBehavior<Scrubber.Command> {
      */
     public static Behavior<Command> create(
             OpenLogs logs, Iterable<PassiveLog> passiveLogs, long bytesPerSecond, Duration interval) {
-        return Behaviors.setup(context -> Behaviors.withTimers(
+        Behavior<Command> scrubber = Behaviors.setup(context -> Behaviors.withTimers(
                 timers -> new Scrubber(context, timers, logs, passiveLogs, bytesPerSecond, interval)));
+        // A restart loses only the position in the current pass. The next pass begins after the usual pause.
+        return Behaviors.supervise(scrubber).onFailure(SupervisorStrategy.restart());
     }
 
     private Scrubber(
@@ -99,11 +103,14 @@ public final class Scrubber extends AbstractBehavior<Scrubber.Command> {
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
                 .onMessageEquals(Next.INSTANCE, this::onNext)
-                .onSignal(PostStop.class, signal -> {
-                    open.ifPresent(this::closeIfPassive);
-                    return this;
-                })
+                .onSignal(PreRestart.class, signal -> onStop())
+                .onSignal(PostStop.class, signal -> onStop())
                 .build();
+    }
+
+    private Behavior<Command> onStop() {
+        open.ifPresent(this::closeIfPassive);
+        return this;
     }
 
     private Behavior<Command> onNext() {

@@ -4,13 +4,14 @@ import akka.Done;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
-import akka.actor.typed.SupervisorStrategy;
+import akka.actor.typed.Terminated;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.cluster.ClusterEvent;
 import io.millrace.common.net.RunningClock;
 import io.millrace.common.pacing.Backoff;
+import io.millrace.common.supervision.ComponentFailure;
 import io.millrace.controller.ControllerSingleton;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.liveness.BrokerLiveness;
@@ -131,11 +132,13 @@ public final class MembershipManager {
                     });
             services.peers.subscribe(routes -> self.tell(Step.INPUT_CHANGED));
             services.metadata.subscribe(context.messageAdapter(MetadataView.State.class, state -> Step.INPUT_CHANGED));
-            return Behaviors.supervise(Behaviors.<Step>receiveMessage(step -> {
+            return Behaviors.receive(Step.class)
+                    .onAnyMessage(step -> {
                         manager.step(step, timers);
                         return Behaviors.same();
-                    }))
-                    .onFailure(SupervisorStrategy.resume());
+                    })
+                    .onSignal(Terminated.class, manager::onTerminated)
+                    .build();
         }));
     }
 
@@ -267,6 +270,13 @@ public final class MembershipManager {
             });
             singleton = Optional.of(new ControllerSingleton(context, rules.generation(), controller));
         }
+        singleton.ifPresent(running -> running.actors().forEach(context::watch));
+    }
+
+    /** Akka does not replace a singleton that has ended. The controller can only move if this broker exits. */
+    private Behavior<Step> onTerminated(Terminated signal) {
+        boolean isNeeded = singleton.isPresent() && singleton.get().actors().contains(signal.getRef());
+        return isNeeded ? ComponentFailure.onTerminated(context, signal) : Behaviors.same();
     }
 
     private Optional<ActorRef<ControllerCommand>> localController() {

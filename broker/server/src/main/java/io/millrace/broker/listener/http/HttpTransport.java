@@ -22,6 +22,7 @@ import akka.stream.javadsl.TLS;
 import akka.stream.javadsl.TLSPlacebo;
 import akka.stream.javadsl.Tcp;
 import akka.util.ByteString;
+import io.millrace.common.supervision.ComponentFailure;
 import io.millrace.node.config.HostPort;
 import io.millrace.node.security.tls.BrokerTls;
 import java.net.InetSocketAddress;
@@ -51,16 +52,21 @@ record HttpTransport(
         Duration idleTimeout,
         Consumer<SharedKillSwitch> onClosed) {
 
+    /** Opens the port. If it later stops accepting connections, the broker exits. */
     CompletionStage<InetSocketAddress> bind(HostPort address) {
         ServerSettings settings = ServerSettings.create(system.classicSystem());
         List<Inet.SocketOption> options = new ArrayList<>();
         settings.getSocketOptions().forEach(options::add);
-        return Tcp.get(system)
+        var listener = Tcp.get(system)
                 .bind(address.host(), address.port(), settings.getBacklog(), options, false, Optional.of(idleTimeout))
                 .mapAsyncUnordered(settings.getMaxConnections(), connection -> serve(connection, settings))
-                .to(Sink.ignore())
-                .run(system)
-                .thenApply(Tcp.ServerBinding::localAddress);
+                .toMat(Sink.ignore(), Keep.both())
+                .run(system);
+        return listener.first().thenApply(binding -> {
+            var unused = listener.second()
+                    .whenComplete((done, cause) -> new ComponentFailure("the HTTP listener", cause).escalate(system));
+            return binding.localAddress();
+        });
     }
 
     /** Returns a stage that completes normally when the connection has ended. */

@@ -47,6 +47,11 @@ public final class ClientListener implements Closeable {
         this.tls = tls;
     }
 
+    /** Returns a stage that completes when the first I/O thread has ended. */
+    public CompletionStage<Void> whenAnyThreadEnds() {
+        return EventLoops.whenAnyEnds(loops);
+    }
+
     public ClientConnectionRegistry connections() {
         return connections;
     }
