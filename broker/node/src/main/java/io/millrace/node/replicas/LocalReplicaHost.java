@@ -7,6 +7,7 @@ import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.Terminated;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
+import io.millrace.common.supervision.ComponentFailure;
 import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSetting;
@@ -202,7 +203,10 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                 : OptionalLong.of(route.peer().bootId());
     }
 
-    /** Like a shard, it starts the replica on demand. It drops messages until the data directory has a cluster. */
+    /**
+     * Like a shard, it starts the replica on demand. It drops messages until the data directory has a cluster. The
+     * replica stops by itself when it has set a damaged log aside, and is then started again. If it fails, the broker exits.
+     */
     private Behavior<ReplicaMessage> metadataHost(ReplicaContext context) {
         ReplicaId id = MetadataReplica.idOn(settings.brokerId());
         return Behaviors.receive(
@@ -221,13 +225,14 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                             });
                     return Behaviors.same();
                 },
-                (host, signal) -> {
-                    if (signal instanceof Terminated && !(signal instanceof ChildFailed)) {
-                        host.getSelf().tell(ReplicaMessage.Open.INSTANCE); // It has set its damaged log aside.
-                        return Behaviors.same();
-                    }
-                    return Behaviors.unhandled();
-                });
+(host, signal) -> {
+if (signal instanceof ChildFailed failed) {
+return ComponentFailure.onTerminated(host, failed);
+} else if (signal instanceof Terminated) {
+host.getSelf().tell(ReplicaMessage.Open.INSTANCE);
+}
+return Behaviors.same();
+});
     }
 
     @Override
