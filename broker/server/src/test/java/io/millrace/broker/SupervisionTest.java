@@ -73,7 +73,7 @@ class SupervisionTest {
     List<DynamicTest> brokerServesOrExitsAfterAnActorIsKilled(@TempDir Path directory) throws Exception {
         Set<String> roles = longLivedRoles(directory);
         assertThat(roles).contains("/user/coordinators/$", "/user/metadata/replica/raft/log", "/system/terminator");
-        
+
         return roles.stream()
                 .map(role -> {
                     Future<?> result = threads.submit(() -> {

@@ -1,10 +1,11 @@
 package io.millrace.raft.runtime;
 
-import java.util.HashMap;
-import java.util.Map;
 import io.millrace.raft.message.Message;
 import io.millrace.raft.model.NodeId;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Objects;
+
 /**
  * The test of whether a follower's response shows that it is catching up. A follower that is stuck, for example on a full
  * disk, also responds, but always with the same positions. Pure, and not thread-safe.

@@ -31,7 +31,8 @@ public record RaftGroup(
         OffsetReader offsets,
         Supplier<StateMachine> stateMachines,
         DerivedFiles derivedFiles,
-        Predicate<Payload> recordsUseReserve, Runnable onCatchUp) {
+        Predicate<Payload> recordsUseReserve,
+        Runnable onCatchUp) {
 
     /** The files that the owner of the group computes from the log and keeps in the log's directory. */
     @FunctionalInterface
@@ -56,7 +57,8 @@ public record RaftGroup(
                 offsets,
                 stateMachines,
                 storage -> {},
-                records -> false, () -> {});
+                records -> false,
+                () -> {});
     }
 
     NodeId self() {

@@ -92,7 +92,7 @@ final class RaftMember {
     private final ElectionPermit electionPermit;
     private final SnapshotSender snapshots;
     private final LogSender sender;
-private final CatchUpProgress catchUp = new CatchUpProgress();
+    private final CatchUpProgress catchUp = new CatchUpProgress();
 
     /** Replaced whenever this member becomes the leader. */
     private IsrTracker isrTracker = new IsrTracker();
@@ -409,9 +409,9 @@ private final CatchUpProgress catchUp = new CatchUpProgress();
         }
         Message accepted = dropEntriesWithoutSpace(message);
         if (catchUp.isShownBy(message, core.commitIndex())) {
-group.onCatchUp().run();
-}
-return filter.isConsistent(accepted) ? step(new Input.Received(accepted)) : none();
+            group.onCatchUp().run();
+        }
+        return filter.isConsistent(accepted) ? step(new Input.Received(accepted)) : none();
     }
 
     /**
@@ -449,7 +449,7 @@ return filter.isConsistent(accepted) ? step(new Input.Received(accepted)) : none
             }
             return step(new Input.Durable(durable.epoch(), durable.position()));
         } else if (event instanceof LogWriter.ChunkStored stored) {
-group.onCatchUp().run();
+            group.onCatchUp().run();
             return step(new Input.ChunkStored(
                     stored.received().bytes(), stored.received().endOffset()));
         } else if (event instanceof LogWriter.PrefixTruncated truncated) {

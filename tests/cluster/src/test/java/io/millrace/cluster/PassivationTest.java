@@ -173,14 +173,21 @@ class PassivationTest {
     void futureTimestampsAndOpenTransactionsLockNoPartitionOut() throws Exception {
         create("pinned", 2 * ACTIVE_MAX, Map.of("message.timestamp.after.max.ms", "" + Long.MAX_VALUE));
         long nextYear = System.currentTimeMillis() + Duration.ofDays(365).toMillis();
-        Map<String, Object> settings = Map.of("bootstrap.servers", cluster.addresses(), "transactional.id", "open", "transaction.timeout.ms", 600_000);
+        Map<String, Object> settings = Map.of(
+                "bootstrap.servers",
+                cluster.addresses(),
+                "transactional.id",
+                "open",
+                "transaction.timeout.ms",
+                600_000);
         run("broker", "config", "set", "--all", "passivation.idle-time=1h");
         try (var hostile = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
             try {
                 hostile.initTransactions();
                 hostile.beginTransaction();
                 for (TopicPartition to : partitions) {
-                    hostile.send(new ProducerRecord<>(topic, to.partition(), nextYear, "key", "future")).get();
+                    hostile.send(new ProducerRecord<>(topic, to.partition(), nextYear, "key", "future"))
+                            .get();
                 }
                 writeToAll("ordinary");
                 assertThat(metric(1, "replica_evictions_total")).isPositive();
@@ -202,13 +209,15 @@ class PassivationTest {
         writeToAll("before");
         awaitPassive(BROKERS);
         cluster.kill(3);
-        cluster.start(3, "-Dmillrace.disk-reserve=" + 4 * cluster.dataOf(3).toFile().getUsableSpace());
+        cluster.start(
+                3, "-Dmillrace.disk-reserve=" + 4 * cluster.dataOf(3).toFile().getUsableSpace());
         try {
             cluster.awaitReady(3);
             awaitPassive(BROKERS);
             int logged = cluster.log(3).length();
             for (TopicPartition to : partitions) {
-                producer.send(new ProducerRecord<>(topic, to.partition(), "key", "while full")).get();
+                producer.send(new ProducerRecord<>(topic, to.partition(), "key", "while full"))
+                        .get();
             }
             awaitPassive(List.of(1, 2));
             assertThat(cluster.log(3).substring(logged)).doesNotContainPattern(topic + "-\\S+ is LEADER");
@@ -224,16 +233,20 @@ class PassivationTest {
 
     @Test
     void topicsAreDeletedSilentlyWhileTheyPassivate() throws Exception {
-        List<Integer> logged = BROKERS.stream().map(id -> cluster.log(id).length()).toList();
+        List<Integer> logged =
+                BROKERS.stream().map(id -> cluster.log(id).length()).toList();
         for (int round = 0; round < 3; round++) {
             create("deleted" + round, 2 * ACTIVE_MAX, Map.of());
             writeToAll("value");
             long passive = metric(1, "replicas_passive");
-            Await.until("more replicas passivate", () -> metric(1, "replicas_passive") >= Math.min(passive + 1, partitions.size()));
+            Await.until(
+                    "more replicas passivate",
+                    () -> metric(1, "replicas_passive") >= Math.min(passive + 1, partitions.size()));
             deleteTopic();
         }
         create("kept", 1, Map.of());
-        BROKERS.forEach(id -> assertThat(cluster.log(id).substring(logged.get(id - 1))).doesNotContain("\tat ", "ERROR"));
+        BROKERS.forEach(
+                id -> assertThat(cluster.log(id).substring(logged.get(id - 1))).doesNotContain("\tat ", "ERROR"));
     }
 
     @Test

@@ -17,7 +17,9 @@ public record PassivationSettings(Optional<Duration> idleTime, int activeReplica
 
     /** Returns the idle time of a broker with this many replicas, or empty if it has too few to gain from passivation. */
     public Optional<Duration> idleTimeFor(int replicas) {
-        return idleTime.or(() -> replicas > Math.min(eagerPartitions, activeReplicasMax()) ? Optional.of(AUTO_IDLE_TIME) : Optional.empty());
+        return idleTime.or(() -> replicas > Math.min(eagerPartitions, activeReplicasMax())
+                ? Optional.of(AUTO_IDLE_TIME)
+                : Optional.empty());
     }
 
     public int activeReplicasMax() {

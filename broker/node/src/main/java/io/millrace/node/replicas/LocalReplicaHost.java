@@ -225,14 +225,14 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                             });
                     return Behaviors.same();
                 },
-(host, signal) -> {
-if (signal instanceof ChildFailed failed) {
-return ComponentFailure.onTerminated(host, failed);
-} else if (signal instanceof Terminated) {
-host.getSelf().tell(ReplicaMessage.Open.INSTANCE);
-}
-return Behaviors.same();
-});
+                (host, signal) -> {
+                    if (signal instanceof ChildFailed failed) {
+                        return ComponentFailure.onTerminated(host, failed);
+                    } else if (signal instanceof Terminated) {
+                        host.getSelf().tell(ReplicaMessage.Open.INSTANCE);
+                    }
+                    return Behaviors.same();
+                });
     }
 
     @Override

@@ -369,7 +369,8 @@ class SettingsLoaderTest {
     @Test
     void brokerWithFewReplicasPassivatesOnlyWithAnExplicitIdleTime() {
         PassivationSettings defaults = load(Map.of()).passivation();
-        PassivationSettings explicit = load(Map.of("millrace.passivation.idle-time", "5 minutes")).passivation();
+        PassivationSettings explicit =
+                load(Map.of("millrace.passivation.idle-time", "5 minutes")).passivation();
 
         assertThat(defaults.idleTimeFor(1_000)).isEmpty();
         assertThat(defaults.idleTimeFor(1_001)).contains(Duration.ofMinutes(5));

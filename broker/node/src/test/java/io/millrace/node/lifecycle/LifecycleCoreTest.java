@@ -1,36 +1,37 @@
 package io.millrace.node.lifecycle;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+
+import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.typed.ActorRef;
-import java.util.ArrayList;
-import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.params.provider.CsvSource;
-import io.millrace.raft.log.storage.DiskSpace;
-import org.junit.jupiter.params.provider.EnumSource;
-import java.util.HashMap;
-import io.millrace.raft.model.IdleState;
+import io.millrace.partition.hosting.ReplicaFailure;
 import io.millrace.partition.replica.api.LeaderObserved;
-import java.util.List;
-import io.millrace.raft.model.LogPosition;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.ReadMode;
+import io.millrace.partition.replica.api.ReplicaSummary;
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.log.LogSlice;
+import io.millrace.raft.log.storage.DiskSpace;
+import io.millrace.raft.model.IdleState;
+import io.millrace.raft.model.LogPosition;
+import io.millrace.raft.model.Payload;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
-import org.junit.jupiter.params.ParameterizedTest;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.PartitionControl;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.raft.model.Payload;
-import io.millrace.partition.replica.api.ReadMode;
-import io.millrace.partition.hosting.ReplicaFailure;
-import io.millrace.partition.routing.ReplicaId;
-import io.millrace.partition.routing.ReplicaMessage;
-import io.millrace.partition.replica.api.ReplicaSummary;
 import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
-import akka.actor.testkit.typed.javadsl.TestInbox;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Scripted cases on broker 1, which has two slots. The test plays the replicas and the brokers 2 and 3. */
 class LifecycleCoreTest implements LifecycleCore.Probes {
@@ -39,14 +40,16 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
     private static final MemberReport PASSIVE = new MemberReport(MemberReport.Kind.PASSIVE, LOG.last());
 
     /** The offsets are 2 to 5, and a transaction is open from offset 4. Retention is due at the time 1,000. */
-    private static final ReplicaSummary SUMMARY = new ReplicaSummary(LOG, 2, 5, 4, 1, 100, 0, 1_000, ReplicaSummary.NEVER, ReplicaSummary.NEVER);
+    private static final ReplicaSummary SUMMARY =
+            new ReplicaSummary(LOG, 2, 5, 4, 1, 100, 0, 1_000, ReplicaSummary.NEVER, ReplicaSummary.NEVER);
 
     private static final ReplicaId A = new ReplicaId("t", 7, 0, 1);
     private static final ReplicaId B = new ReplicaId("t", 7, 1, 1);
     private static final ReplicaId C = new ReplicaId("t", 7, 2, 1);
 
     private final LifecycleCore core = new LifecycleCore(conditions(DiskSpace.NORMAL, false), 4_096, this);
-    private final ActorRef<PartitionReply> client = TestInbox.<PartitionReply>create().getRef();
+    private final ActorRef<PartitionReply> client =
+            TestInbox.<PartitionReply>create().getRef();
     private final List<LifecycleEffect> effects = new ArrayList<>();
     private final Map<ReplicaId, LifecycleState> states = new HashMap<>();
     private final Map<ReplicaId, Long> uses = new HashMap<>();
@@ -69,7 +72,8 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
         List<PartitionCommand> requests = List.of(fetch(5, ReadMode.LEADER), write(2), write(3));
         requests.forEach(request -> send(A, request));
         step(new LifecycleEvent.Started(A));
-        step(new LifecycleEvent.LeaderChanged(new LeaderObserved(A, 4, OptionalInt.empty(), Optional.empty(), List.of())));
+        step(new LifecycleEvent.LeaderChanged(
+                new LeaderObserved(A, 4, OptionalInt.empty(), Optional.empty(), List.of())));
         assertThat(forwarded(PartitionCommand.class)).isEmpty();
 
         elect(A);
@@ -95,7 +99,11 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
         report(2, A, PASSIVE, 1);
         assertThat(replies()).isEmpty();
 
-        report(2, A, PASSIVE, all(LifecycleEffect.SendReports.class).get(0).batch().round());
+        report(
+                2,
+                A,
+                PASSIVE,
+                all(LifecycleEffect.SendReports.class).get(0).batch().round());
 
         assertThat(replies()).containsExactly(new PartitionReply.Offsets(1, 2, 5, 4, Optional.empty()));
         assertThat(started()).isEmpty();
@@ -130,8 +138,14 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
     }
 
     @ParameterizedTest
-    @CsvSource({"LOW, false, CAN_LEAD, 3", "NORMAL, true, CAN_LEAD, 3", "LOW, false, CAN_FOLLOW, 0", "LOW, false, UNKNOWN, 0"})
-    void unfitBrokerIsAdvertisedOnlyIfNoOtherTakesOver(DiskSpace space, boolean stopping, Fitness peers, int withdrawn) {
+    @CsvSource({
+        "LOW, false, CAN_LEAD, 3",
+        "NORMAL, true, CAN_LEAD, 3",
+        "LOW, false, CAN_FOLLOW, 0",
+        "LOW, false, UNKNOWN, 0"
+    })
+    void unfitBrokerIsAdvertisedOnlyIfNoOtherTakesOver(
+            DiskSpace space, boolean stopping, Fitness peers, int withdrawn) {
         peerFitness = peers;
         reportFromBoth(A, PASSIVE);
 
@@ -199,7 +213,8 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
 
     @Test
     void replicaThatReturnsDuringItsDeletionStartsAfterItWithItsReassignment() {
-        var back = new PartitionControl.Reassign(8, Set.of(1), TestInbox.<PartitionControl.Reassigned>create().getRef());
+        var back = new PartitionControl.Reassign(
+                8, Set.of(1), TestInbox.<PartitionControl.Reassigned>create().getRef());
         step(new LifecycleEvent.AssignmentsChanged(List.of(A), List.of()));
         assign(A, Assignment.Kind.MOVING, Optional.of(back));
         reportFromBoth(A, MemberReport.ACTIVE);
@@ -220,8 +235,11 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
         send(A, write(1));
         step(new LifecycleEvent.Stopped(A, Optional.empty()));
         pass(100_000);
-        assertThat(replies()).containsExactly(
-                kind == ReplicaFailure.Kind.OUT_OF_SPACE ? new PartitionReply.DiskFull(1) : new PartitionReply.ReplicaFailed(1, "problem"));
+        assertThat(replies())
+                .containsExactly(
+                        kind == ReplicaFailure.Kind.OUT_OF_SPACE
+                                ? new PartitionReply.DiskFull(1)
+                                : new PartitionReply.ReplicaFailed(1, "problem"));
         assertThat(core.takenSlots()).isEqualTo(kind == ReplicaFailure.Kind.NEEDS_RESTART ? 1 : 0);
 
         step(new LifecycleEvent.ConditionsChanged(conditions(DiskSpace.NORMAL, false)));
@@ -243,7 +261,9 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
 
     @Test
     void illegalTransitionIsRefused() {
-        assertThatIllegalStateException().isThrownBy(() -> step(new LifecycleEvent.Started(A))).withMessageContaining("from Passive");
+        assertThatIllegalStateException()
+                .isThrownBy(() -> step(new LifecycleEvent.Started(A)))
+                .withMessageContaining("from Passive");
     }
 
     private void evictB() {
@@ -266,11 +286,13 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
 
     private void elect(ReplicaId id) {
         ActorRef<PartitionCommand> actor = TestInbox.<PartitionCommand>create().getRef();
-        step(new LifecycleEvent.LeaderChanged(new LeaderObserved(id, 4, OptionalInt.of(1), Optional.of(actor), BROKERS)));
+        step(new LifecycleEvent.LeaderChanged(
+                new LeaderObserved(id, 4, OptionalInt.of(1), Optional.of(actor), BROKERS)));
     }
 
     private void assign(ReplicaId id, Assignment.Kind kind, Optional<PartitionControl.Reassign> reassignment) {
-        var assigned = new LifecycleEvent.Assigned(id, new Assignment(kind, BROKERS, true, 0, reassignment), Optional.of(SUMMARY), 0, false);
+        var assigned = new LifecycleEvent.Assigned(
+                id, new Assignment(kind, BROKERS, true, 0, reassignment), Optional.of(SUMMARY), 0, false);
         step(new LifecycleEvent.AssignmentsChanged(List.of(), List.of(assigned)));
     }
 
@@ -281,7 +303,8 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
 
     /** @param round the round to which the report responds, or 0 for a request */
     private void report(int broker, ReplicaId id, MemberReport report, long round) {
-        step(new LifecycleEvent.ReportsReceived(broker, new ReportBatch(round, round > 0, new BrokerStatus(peerFitness, false), Map.of(id, report))));
+        step(new LifecycleEvent.ReportsReceived(
+                broker, new ReportBatch(round, round > 0, new BrokerStatus(peerFitness, false), Map.of(id, report))));
     }
 
     private void send(ReplicaId id, ReplicaMessage message) {
@@ -307,15 +330,22 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
     }
 
     private List<ReplicaId> started() {
-        return all(LifecycleEffect.Start.class).stream().map(LifecycleEffect.Start::id).toList();
+        return all(LifecycleEffect.Start.class).stream()
+                .map(LifecycleEffect.Start::id)
+                .toList();
     }
 
     private List<PartitionReply> replies() {
-        return all(LifecycleEffect.Respond.class).stream().map(LifecycleEffect.Respond::reply).toList();
+        return all(LifecycleEffect.Respond.class).stream()
+                .map(LifecycleEffect.Respond::reply)
+                .toList();
     }
 
     private List<ReplicaMessage> forwarded(Class<?> type) {
-        return all(LifecycleEffect.Forward.class).stream().map(LifecycleEffect.Forward::message).filter(type::isInstance).toList();
+        return all(LifecycleEffect.Forward.class).stream()
+                .map(LifecycleEffect.Forward::message)
+                .filter(type::isInstance)
+                .toList();
     }
 
     private PartitionCommand write(long id) {

@@ -1,12 +1,13 @@
 package io.millrace.node.lifecycle;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.actor.testkit.typed.javadsl.TestInbox;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
 import org.junit.jupiter.api.Test;
-import static org.assertj.core.api.Assertions.assertThat;
-import akka.actor.testkit.typed.javadsl.TestInbox;
 
 class ReplicaAddressTest {
     @Test
@@ -14,7 +15,8 @@ class ReplicaAddressTest {
         TestInbox<ReplicaManager.Command> manager = TestInbox.create();
         TestInbox<ReplicaMessage> replica = TestInbox.create();
         ReplicaAddress address = new ReplicaAddress(new ReplicaId("t", 7, 0, 1), manager.getRef());
-        PartitionCommand request = new PartitionCommand.GetStatus(1, TestInbox.<PartitionReply>create().getRef());
+        PartitionCommand request = new PartitionCommand.GetStatus(
+                1, TestInbox.<PartitionReply>create().getRef());
 
         address.tell(request);
         address.setDirectPath(replica.getRef());

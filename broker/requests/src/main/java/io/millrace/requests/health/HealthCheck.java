@@ -241,9 +241,12 @@ final class HealthCheck {
         ReplicaId own = new ReplicaId(topic.name(), topic.id(), number, observed.brokerId());
         List<String> behind = topic.replicas(number).stream()
                 .filter(broker -> !observed.alive().test(broker) || !inSync.contains(broker))
-                .map(broker -> "broker " + broker + (observed.alive().test(broker) ? " is not in sync" : " cannot be reached"))
+                .map(broker ->
+                        "broker " + broker + (observed.alive().test(broker) ? " is not in sync" : " cannot be reached"))
                 .toList();
-        if (!behind.isEmpty() && !observed.statuses().containsKey(own) && !starting.contains(new PartitionKey(topic.id(), number))) {
+        if (!behind.isEmpty()
+                && !observed.statuses().containsKey(own)
+                && !starting.contains(new PartitionKey(topic.id(), number))) {
             reportUnderReplicated(own, behind);
         }
     }

@@ -66,7 +66,7 @@ class HealthCheckTest {
     private final Map<ReplicaId, Optional<PartitionStatus>> statuses = new HashMap<>();
     private List<String> missing = List.of();
     private List<Integer> inSync = List.of(1, 2, 3);
-private Set<Integer> alive = Set.of(1, 2, 3);
+    private Set<Integer> alive = Set.of(1, 2, 3);
     private long newAfterIndex = TOPIC;
     private Map<PartitionKey, Long> committedBefore = Map.of(LED_KEY, 90L);
     private List<List<Integer>> replicas = List.of(List.of(1, 2, 3), List.of(2, 3, 1));
@@ -85,7 +85,9 @@ private Set<Integer> alive = Set.of(1, 2, 3);
                 ? new Leader(
                         3,
                         OptionalInt.of(broker),
-                        TestInbox.<PartitionCommand>create().getRef(), inSync) : new Leader(3, OptionalInt.empty(), null);
+                        TestInbox.<PartitionCommand>create().getRef(),
+                        inSync)
+                : new Leader(3, OptionalInt.empty(), null);
     }
 
     private static PartitionStatus.Peer peer(int broker, boolean voter, long matchIndex, long responseWaitMillis) {
@@ -204,15 +206,16 @@ private Set<Integer> alive = Set.of(1, 2, 3);
     }
 
     @Test
-void passivePartitionWithALaggingReplicaIsUnderReplicated() {
-statuses.remove(LED);
-inSync = List.of(1, 2);
+    void passivePartitionWithALaggingReplicaIsUnderReplicated() {
+        statuses.remove(LED);
+        inSync = List.of(1, 2);
 
-assertThat(check().findings()).containsExactly(new Finding(Problem.UNDER_REPLICATED, "orders-0", "broker 3 is not in sync"));
-}
+        assertThat(check().findings())
+                .containsExactly(new Finding(Problem.UNDER_REPLICATED, "orders-0", "broker 3 is not in sync"));
+    }
 
-@Test
-void followerMissingOldCommitsIsUnderReplicated() {
+    @Test
+    void followerMissingOldCommitsIsUnderReplicated() {
         committedBefore = Map.of(LED_KEY, 96L);
 
         assertThat(check().findings())

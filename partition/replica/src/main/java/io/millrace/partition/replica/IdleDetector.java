@@ -24,14 +24,18 @@ final class IdleDetector {
 
     /** Returns whether the replica knows all that a summary contains, and nothing is about to change that. */
     boolean canSummarize() {
-        return state.isLogStartOffsetKnown() && state.transactions().isPresent() && !retention.isBusy() && !compaction.isCleaning();
+        return state.isLogStartOffsetKnown()
+                && state.transactions().isPresent()
+                && !retention.isBusy()
+                && !compaction.isCleaning();
     }
 
     /** @param nowMillis the cluster's time, or 0 if that is unknown, in which case nothing is due */
     boolean isCleanupDue(long nowMillis, DiskSpace space) {
         boolean decidesRetention = state.isLeader() || space != DiskSpace.NORMAL;
         return nowMillis > 0
-&& ((decidesRetention && retention.expiresAt(space, nowMillis).test(nowMillis)) || cleansAt(space, nowMillis).test(nowMillis));
+                && ((decidesRetention && retention.expiresAt(space, nowMillis).test(nowMillis))
+                        || cleansAt(space, nowMillis).test(nowMillis));
     }
 
     /**

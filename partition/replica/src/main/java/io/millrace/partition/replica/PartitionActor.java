@@ -225,9 +225,9 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     }
 
     private void onFrequentCheck(FrequentCheck frequent) {
-if (compaction.isCleaning()) {
-owner.onUsed(); // After a stop, the round would start from its beginning.
-}
+        if (compaction.isCleaning()) {
+            owner.onUsed(); // After a stop, the round would start from its beginning.
+        }
         retention.applyRetention(
                 new PartitionControl.ApplyRetention(frequent.check().nowMillis()));
         compaction.onCheck(frequent.check());
@@ -237,7 +237,8 @@ owner.onUsed(); // After a stop, the round would start from its beginning.
             ActorContext<ReplicaMessage> actor,
             ReplicaSpec spec,
             ReplicaContext context,
-            ReplicaOwner owner, Supplier<StateMachine> snapshotMachines) {
+            ReplicaOwner owner,
+            Supplier<StateMachine> snapshotMachines) {
         Membership initial = Membership.ofVoters(
                 spec.bootstrapBrokers().stream().map(NodeId::new).collect(Collectors.toCollection(TreeSet::new)));
         RaftGroup group = new RaftGroup(
@@ -248,7 +249,8 @@ owner.onUsed(); // After a stop, the round would start from its beginning.
                 OffsetReader.recordBatches(),
                 snapshotMachines,
                 ProducerSnapshotStore::deleteAll,
-                batches -> ReserveWrites.usesReserve(spec.id().topic(), batches), owner::onUsed);
+                batches -> ReserveWrites.usesReserve(spec.id().topic(), batches),
+                owner::onUsed);
         long segmentBytes = spec.segments().bytes().orElse(context.log().segmentBytes());
         ActorRef<RaftCommand> member = actor.spawn(
                 RaftActor.create(

@@ -38,7 +38,7 @@ record Inspector(Workload workload, Sites sites) {
             Map.entry("quota_throttle_seconds_sum", Feature.QUOTAS.name()),
             Map.entry("route_records_total", Feature.ROUTE.name()),
             Map.entry("replica_wakeups_total", Feature.PASSIVATION.name()),
-Map.entry("replica_evictions_total", Feature.EVICTION.name()),
+            Map.entry("replica_evictions_total", Feature.EVICTION.name()),
             Map.entry("remote_downloaded_bytes_total", "reads from the store"),
             Map.entry("share_lanes", "lanes"),
             Map.entry("share_messages_total\\S*\"lost", "jobs removed before their delivery"),

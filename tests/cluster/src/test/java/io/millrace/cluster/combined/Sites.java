@@ -74,10 +74,11 @@ final class Sites implements AutoCloseable {
             environment.put("MILLRACE_PASSIVATION_EAGER_PARTITIONS", "0");
         }
         // There are 6 to 12 partitions. With so few slots, the controller would refuse to tier them.
-if (plan.has(Feature.EVICTION) && !plan.has(Feature.TIERING)) {
-environment.put("MILLRACE_PASSIVATION_ACTIVE_REPLICAS", "5");
-}
-if (plan.has(Feature.DISK_FAULTS)) { faults.useMachines();
+        if (plan.has(Feature.EVICTION) && !plan.has(Feature.TIERING)) {
+            environment.put("MILLRACE_PASSIVATION_ACTIVE_REPLICAS", "5");
+        }
+        if (plan.has(Feature.DISK_FAULTS)) {
+            faults.useMachines();
         }
         first = register("the first cluster", faults.brokers());
         primary = first;

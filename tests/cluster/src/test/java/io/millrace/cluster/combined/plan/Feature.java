@@ -16,7 +16,7 @@ public enum Feature {
     QUOTAS(35),
     IDLE_PARTITIONS(50),
     PASSIVATION(60),
-EVICTION(40, PASSIVATION),
+    EVICTION(40, PASSIVATION),
 
     // Writers. Millrace's idempotent producer always runs.
     KAFKA_PRODUCER(50),
