@@ -65,7 +65,7 @@ class HealthCheckTest {
             new HashMap<>(Map.of(LED_KEY, leader(1, true), new PartitionKey(TOPIC, 1), leader(2, true)));
     private final Map<ReplicaId, Optional<PartitionStatus>> statuses = new HashMap<>();
     private List<String> missing = List.of();
-    private List<Integer> inSync = List.of(1, 2, 3);
+    
     private Set<Integer> alive = Set.of(1, 2, 3);
     private long newAfterIndex = TOPIC;
     private Map<PartitionKey, Long> committedBefore = Map.of(LED_KEY, 90L);
@@ -85,8 +85,7 @@ class HealthCheckTest {
                 ? new Leader(
                         3,
                         OptionalInt.of(broker),
-                        TestInbox.<PartitionCommand>create().getRef(),
-                        inSync)
+                        TestInbox.<PartitionCommand>create().getRef(), List.of(1, 2, 3))
                 : new Leader(3, OptionalInt.empty(), null);
     }
 
@@ -208,7 +207,7 @@ class HealthCheckTest {
     @Test
     void passivePartitionWithALaggingReplicaIsUnderReplicated() {
         statuses.remove(LED);
-        inSync = List.of(1, 2);
+        leaders.put(LED_KEY, new Leader(3, OptionalInt.of(1), leader(1, true).readyRef(), List.of(1, 2)));
 
         assertThat(check().findings())
                 .containsExactly(new Finding(Problem.UNDER_REPLICATED, "orders-0", "broker 3 is not in sync"));
