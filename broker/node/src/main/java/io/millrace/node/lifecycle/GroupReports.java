@@ -95,6 +95,13 @@ final class GroupReports {
         return peerOn(broker).is(MemberReport.Kind.PASSIVE) || peerOn(broker).is(MemberReport.Kind.IDLE_LEADER);
     }
 
+    /** Returns whether a member has neither a run nor a summary, on a broker that has no free slot for it. */
+    boolean hasPeerWithoutSlot() {
+        return brokers.stream()
+                .anyMatch(broker -> peerOn(broker).is(MemberReport.Kind.UNKNOWN)
+                        && context.exchange.statusOf(broker).crowded());
+    }
+
     Optional<Peer> idleLeader() {
         return peers.stream()
                 .filter(peer -> peer.is(MemberReport.Kind.IDLE_LEADER))

@@ -542,9 +542,11 @@ final class ReplicaLifecycle {
         return context.nowMillis - turnStartMillis >= Slots.TURN_MILLIS;
     }
 
-    /** Once one member has passivated or wants to, the others follow as soon as they are not in use. */
+    /** Once one member has given up its slot or wants to, the others follow as soon as they are not in use. */
     private long idleAtMillis() {
-        boolean follows = group.has(MemberReport.Kind.PASSIVE) || group.has(MemberReport.Kind.IDLE_LEADER);
+        boolean follows = group.has(MemberReport.Kind.PASSIVE)
+                || group.has(MemberReport.Kind.IDLE_LEADER)
+                || group.hasPeerWithoutSlot();
         long idleMillis = context.conditions.idleMillis();
         return lastUseMillis() + (follows ? Math.min(idleMillis, Slots.TURN_MILLIS) : idleMillis);
     }
