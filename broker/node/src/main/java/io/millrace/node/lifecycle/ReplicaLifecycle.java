@@ -336,10 +336,12 @@ final class ReplicaLifecycle {
         if (log.leader() == id.brokerId() && group.has(MemberReport.Kind.ACTIVE)) {
             join(); // A quiesced follower sends nothing, because it believes that this replica still leads.
         }
-        if (group.isAdvertised(log)) {
+        // A replica that is about to start keeps its claim, because it will probably be elected.
+        boolean keepsClaim = gate.hasClaim() && context.queue.isQueued(id);
+        if (group.isAdvertised(log) || (keepsClaim && !gate.isAdvertised())) {
             gate.advertise(summary);
-        } else if (!gate.isAdvertised() || !context.queue.isQueued(id)) {
-            gate.withdrawClaim(); // A replica that is about to start keeps it, because it will probably be elected.
+        } else if (!keepsClaim) {
+            gate.withdrawClaim();
         }
         if (!assignment.allows(log) && canElect()) {
             context.queue.request(id, StartReason.OPEN);

@@ -87,6 +87,10 @@ final class RequestGate {
         return !advertised.isEmpty();
     }
 
+    boolean hasClaim() {
+        return claimedTerm != NO_CLAIM;
+    }
+
     void advertise(ReplicaSummary summary) {
         List<Integer> inSync = group.inSync(summary.raft());
         if (!inSync.equals(advertised)) {
@@ -108,7 +112,7 @@ final class RequestGate {
     }
 
     void withdrawClaim() {
-        if (claimedTerm != NO_CLAIM) {
+        if (hasClaim()) {
             publish(new LeaderObserved(id, claimedTerm, OptionalInt.empty(), Optional.empty(), List.of()));
         }
     }
