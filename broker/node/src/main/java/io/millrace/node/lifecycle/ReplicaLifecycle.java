@@ -117,10 +117,13 @@ final class ReplicaLifecycle {
 
     /** See {@link GroupReports#onReport}. */
     void onReport(int broker, MemberReport report, long round) {
+        boolean wasRunning = group.hasRunningPeer();
         if (group.onReport(broker, report, round)) {
             nextCheckMillis = context.nowMillis;
-            if (report.kind() == MemberReport.Kind.ACTIVE) {
-                join(); // Its first Raft message would come later, after it has opened its log.
+            if (report.kind() == MemberReport.Kind.ACTIVE && !wasRunning) {
+                // An election follows, but its first Raft message comes only after that member has opened its log. A
+                // group that was already running may be quiesced, and its leader would then never contact this member.
+                join();
             } else if (!group.has(MemberReport.Kind.ACTIVE)) {
                 context.queue.withdrawJoin(id);
             }
