@@ -430,7 +430,7 @@ final class ReplicaLifecycle {
             throw new IllegalStateException("Illegal transition of " + id + " from " + state + " to " + next);
         }
         if (needsSlot()) {
-            context.slots.onTransition(this, state, next);
+            context.slots.onTransition(this, state, next, context.nowMillis);
         }
         if (state instanceof Waking || next instanceof Deleting) {
             context.queue.remove(id);
@@ -541,6 +541,10 @@ final class ReplicaLifecycle {
             return context.nowMillis + 1;
         }
         return Math.max(((Running) state).sinceMillis(), Math.min(context.probes.lastUseMillis(id), context.nowMillis));
+    }
+
+    boolean mayPassivate() {
+        return assignment.mayPassivate();
     }
 
     boolean hasHadItsTurn() {
