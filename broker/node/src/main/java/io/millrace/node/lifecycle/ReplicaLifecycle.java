@@ -181,7 +181,11 @@ final class ReplicaLifecycle {
 
     /** An idle leader may still send heartbeats, and they can arrive after it has stopped. Those start nothing. */
     private void onRaftMessage(Message message) {
-        if (!group.isResting(message.from().value())) {
+        if (message instanceof Message.Quiesce quiesce
+                && state instanceof Passive passive
+                && passive.stored().raft().last().equals(quiesce.last())) {
+            context.queue.withdrawJoin(id); // The leader needs nothing from this member, and will not contact it again.
+        } else if (!group.isResting(message.from().value())) {
             join();
         }
         // Raft repeats all messages, but a candidate would first wait for a timeout.
