@@ -111,6 +111,15 @@ public final class MemberHarness {
         return member.isQuarantined();
     }
 
+    public boolean isPassivated() {
+        return member.isPassivated();
+    }
+
+    /** Announces that the member is about to stop. */
+    public void resign() {
+        member.resign();
+    }
+
     public void tell(RaftCommand command) {
         memberActor.tell(command);
     }

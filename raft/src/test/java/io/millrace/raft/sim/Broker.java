@@ -25,6 +25,7 @@ final class Broker<P extends SimulatedBrokers.BrokerProcess> extends Machine {
 
     private @Nullable P process;
     private boolean paused;
+    private boolean staysDown;
     private int startCount;
     private long startedMicros;
     private int disksLost;
@@ -55,7 +56,7 @@ final class Broker<P extends SimulatedBrokers.BrokerProcess> extends Machine {
     }
 
     void start() {
-        if (process == null) {
+        if (process == null && !staysDown) {
             startedMicros = environment.timeline.nowMicros();
             environment.trace.lane(id, Trace.Lane.UP);
             environment.note("broker " + id + " starts");
@@ -64,6 +65,11 @@ final class Broker<P extends SimulatedBrokers.BrokerProcess> extends Machine {
             process = started;
             tickLater(startCount);
         }
+    }
+
+    /** Prevents or allows restarts. */
+    void setStaysDown(boolean staysDown) {
+        this.staysDown = staysDown;
     }
 
     private void tickLater(int run) {
@@ -90,6 +96,11 @@ final class Broker<P extends SimulatedBrokers.BrokerProcess> extends Machine {
 
     boolean runs(SimulatedMember member) {
         return members.contains(member);
+    }
+
+    @Override
+    void onClosed(SimulatedMember member) {
+        members.remove(member);
     }
 
     @Override

@@ -13,7 +13,7 @@ import java.util.TreeSet;
 /**
  * The simulated failure detector of one run of a member. Like {@code PeerMonitor}, it reports every change of every
  * other node, and it reports a restart as unreachable and then reachable. Reports are late by up to three seconds, and
- * some are false while faults are injected.
+ * some are false while faults are injected. A member with a {@link MemberOwner} uses the detector of its broker.
  */
 final class FailureDetector {
     private static final long CHECK_INTERVAL_MICROS_MAX = 1_500_000;
@@ -22,7 +22,7 @@ final class FailureDetector {
     private final RunningReplica replica;
     private final World world;
     private final SplittableRandom random;
-    /** The boot count of each node that is considered reachable. */
+    /** The start count of each node that is considered reachable. */
     private final Map<NodeId, Integer> reachable = new TreeMap<>();
     /** The nodes that were silent at the last check. */
     private final Set<NodeId> suspected = new TreeSet<>();
@@ -35,19 +35,23 @@ final class FailureDetector {
 
     /** Starts the checks. The initial state is not reported, so the member must query {@link #isReachable}. */
     void start() {
+        if (replica.member.owner != null) {
+            return;
+        }
         world.members.values().stream()
                 .filter(this::isHeard)
-                .forEach(other -> reachable.put(other.id, other.bootCount()));
+                .forEach(other -> reachable.put(other.id, other.startCount()));
         scheduleCheck();
     }
 
     boolean isReachable(NodeId node) {
-        return node.equals(replica.id()) || reachable.containsKey(node);
+        MemberOwner owner = replica.member.owner;
+        return node.equals(replica.id()) || (owner == null ? reachable.containsKey(node) : owner.isReachable(node.value()));
     }
 
     /** Usually notices at once that a process has opened or closed its connections. A power failure closes none. */
     void onConnectionsChanged(SimulatedMember other) {
-        if (!world.network.isCut(other.id, replica.id()) && random.nextInt(10) > 0) {
+        if (replica.member.owner == null && !world.network.isCut(other.id, replica.id()) && random.nextInt(10) > 0) {
             world.timeline.after(1 + random.nextLong(CONNECTION_DELAY_MICROS_MAX), () -> {
                 suspected.add(other.id);
                 check(other);
@@ -75,9 +79,9 @@ final class FailureDetector {
             return;
         }
         suspected.remove(other.id);
-        if (!Objects.equals(reachable.get(other.id), other.bootCount())) {
+        if (!Objects.equals(reachable.get(other.id), other.startCount())) {
             reportUnreachable(other.id);
-            reachable.put(other.id, other.bootCount());
+            reachable.put(other.id, other.startCount());
             replica.tell(new RaftCommand.ReachabilityChanged(other.id.value(), true));
         } else if (injectsReport()) {
             reportUnreachable(other.id); // a false positive, which the next check corrects
@@ -99,7 +103,7 @@ final class FailureDetector {
     private boolean isHeard(SimulatedMember other) {
         RunningReplica running = other.replica();
         return !world.behavior.detectsFailures()
-                || ((other.isPassive() || (running != null && running.isRunning()))
+                || (running != null && running.isRunning()
                         && !world.network.isCut(replica.id(), other.id)
                         && !world.network.isCut(other.id, replica.id()));
     }

@@ -39,6 +39,9 @@ class Machine {
         disk.crash(powerLoss, () -> hosted.forEach(member -> member.onProcessEnded(powerLoss)));
     }
 
+    /** Records that a member has stopped on purpose. */
+    void onClosed(SimulatedMember member) {}
+
     /** Returns whether this stopped member may start. */
     boolean mayStart(SimulatedMember member) {
         return true;

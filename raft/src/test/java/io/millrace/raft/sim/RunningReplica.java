@@ -117,7 +117,7 @@ final class RunningReplica implements MemberHarness.Simulator {
         int cacheBytesMax = world.scenario.cacheBytesMax();
         Peers peers = new Peers();
         return new TestRaftContext(
-                new TestDisk(), // The member only asks it for the free space.
+                owner().map(MemberOwner::disk).orElseGet(TestDisk::new), // The member only asks for the free space.
                 new OpenLogs(Optional.empty(), Optional.empty(), new ReadAheadCache(2)),
                 world.scenario.settings(),
                 world.scenario.log(),
@@ -183,6 +183,10 @@ final class RunningReplica implements MemberHarness.Simulator {
 
     void onClockChanged() {
         raft.onClockChanged();
+    }
+
+    void resign() {
+        raft.resign();
     }
 
     void stop() {
@@ -415,8 +419,8 @@ final class RunningReplica implements MemberHarness.Simulator {
             member.machine.crash(member, random.nextBoolean());
         } else if (raft.isQuarantined()) {
             member.restartAsNewIncarnation();
-        } else if (member.proxy != null) {
-            member.proxy.afterCommand();
+        } else if (raft.isPassivated()) {
+            member.close();
         }
     }
 
@@ -424,6 +428,10 @@ final class RunningReplica implements MemberHarness.Simulator {
 
     NodeId id() {
         return member.id;
+    }
+
+    Optional<MemberOwner> owner() {
+        return Optional.ofNullable(member.owner);
     }
 
     boolean isRunning() {

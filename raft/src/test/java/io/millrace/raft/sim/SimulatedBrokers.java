@@ -1,5 +1,6 @@
 package io.millrace.raft.sim;
 
+import java.util.function.UnaryOperator;
 import com.google.errorprone.annotations.FormatMethod;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.sim.environment.Fault;
@@ -84,13 +85,19 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.BrokerProcess> {
     /** Bootstraps a new group. Each member starts when its broker's process runs it. */
     public SimulatedGroup bootstrap(
             String name, Collection<Integer> voters, Supplier<ObservableStateMachine> stateMachines) {
+        return bootstrap(name, voters, stateMachines, UnaryOperator.identity());
+    }
+
+    /** @param adjust changes the random parameters of the group */
+    public SimulatedGroup bootstrap(
+            String name, Collection<Integer> voters, Supplier<ObservableStateMachine> stateMachines, UnaryOperator<Scenario> adjust) {
         long requestEveryMicros = 50_000L << random.nextInt(4);
         World world = new World(
                 name,
                 environment,
                 brokers,
                 nodes(voters),
-                Scenario.ofSeed(random.nextLong(), 3)
+                adjust.apply(Scenario.ofSeed(random.nextLong(), 3))
                         .onBrokers(healed ? FaultProfile.NONE : faults, requestEveryMicros),
                 ModelBehavior.CORRECT,
                 unchecked,
@@ -131,6 +138,11 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.BrokerProcess> {
         return broker(broker).disksLost();
     }
 
+    /** Returns whether the broker is running and not paused. */
+    public boolean isResponsive(int broker) {
+        return broker(broker).isResponsive();
+    }
+
     /** Returns whether the two brokers can currently communicate. */
     public boolean canReach(int from, int to) {
         return from == to
@@ -156,6 +168,11 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.BrokerProcess> {
         }
     }
 
+    /** Sends a message that may be delayed or lost, but keeps its order. It also arrives at a paused broker. */
+    public void transmit(int from, int to, Runnable arrival) {
+        environment.network.sendOnce(new NodeId(from), new NodeId(to), arrival);
+    }
+
     private void deliver(int to, Consumer<P> message) {
         Broker<P> receiver = broker(to);
         P process = receiver.process();
@@ -163,6 +180,21 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.BrokerProcess> {
             message.accept(process);
         } else if (process != null) {
             environment.timeline.after(100_000, () -> deliver(to, message));
+        }
+    }
+
+    // Faults that last until the next call of heal()
+
+    public void powerOff(int broker) {
+        broker(broker).setStaysDown(true);
+        broker(broker).crashProcess(true);
+    }
+
+    public void isolate(int broker) {
+        note("broker " + broker + " is isolated");
+        for (NodeId other : brokers.keySet()) {
+            environment.network.cut(new NodeId(broker), other);
+            environment.network.cut(other, new NodeId(broker));
         }
     }
 
@@ -183,7 +215,8 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.BrokerProcess> {
                 what, environment.timeline.nowMillis() + millisMax, millisMax * EVENTS_PER_MILLI_MAX, condition));
     }
 
-    private void withFailureReport(Runnable action) {
+    /** Runs the action, and adds the seed and the latest events to any failure. */
+    public void withFailureReport(Runnable action) {
         environment.withFailureReport("seed " + seed + ": " + brokers.size() + " brokers, " + faults.name(), action);
     }
 
@@ -209,6 +242,7 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.BrokerProcess> {
             environment.network.heal(FaultProfile.NONE.network());
             groups.forEach(SimulatedGroup::heal);
             brokers.values().forEach(broker -> {
+                broker.setStaysDown(false);
                 broker.resume();
                 broker.start();
             });

@@ -1,5 +1,7 @@
 package io.millrace.raft.sim;
 
+import java.util.function.LongConsumer;
+import java.util.function.IntPredicate;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.model.Entry;
@@ -73,6 +75,11 @@ public final class SimulatedGroup {
     /** Starts the broker's member. It restarts after a failure for as long as the broker is running. */
     public void run(int broker) {
         broker(broker).run(member(broker));
+    }
+
+    /** Returns the broker's member, for a process that opens and closes it instead of calling {@link #run}. */
+    public OwnedMember ownedBy(int broker) {
+        return new OwnedMember(world, broker(broker), member(broker));
     }
 
     public boolean isRunBy(int broker) {
@@ -203,6 +210,29 @@ public final class SimulatedGroup {
         if (replica != null) {
             replica.partition().produce(new SimulatedPartition.Produce(value, 1, Batches.of(value, 1, 0)));
         }
+    }
+
+    /** Begins a linearizable read of the end offset that no member serves, and returns the check of its result. */
+    public LongConsumer beginEndRead() {
+        long floor = world.history.floor();
+        return end -> world.history.endRead(floor, end);
+    }
+
+    /** Returns the offset after the last committed record. */
+    public long endOffset() {
+        return world.history.end();
+    }
+
+    /** Returns whether the voters on these brokers, without those that have lost their data, are a majority. */
+    public boolean hasMajorityOn(IntPredicate usable) {
+        return world.checks.possibleConfigurations().allMatch(configuration -> {
+            long healthy = configuration.voters().stream()
+                    .map(voter -> member(voter.value()))
+                    .filter(voter -> usable.test(voter.id.value()) && voter.isHealthy())
+                    .filter(voter -> configuration.incarnationOf(voter.id) == voter.incarnation())
+                    .count();
+            return 2 * healthy > configuration.members().size();
+        });
     }
 
     // Final checks

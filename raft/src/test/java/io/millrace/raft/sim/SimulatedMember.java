@@ -1,5 +1,6 @@
 package io.millrace.raft.sim;
 
+import java.util.function.Consumer;
 import io.millrace.raft.log.LogCorruptedException;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.message.HardState;
@@ -20,7 +21,6 @@ import io.millrace.raft.snapshot.Snapshot;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SplittableRandom;
@@ -41,9 +41,10 @@ final class SimulatedMember {
     private final SplittableRandom random;
     private @Nullable RunningReplica replica;
     private int startCount;
-    private int bootCount;
-    /** Null unless the simulation passivates its members. */
-    @Nullable SimulatedProxy proxy;
+    /** The owner of the latest run. Null unless this is an {@link OwnedMember}. */
+    @Nullable MemberOwner owner;
+    /** Receives the messages that find no running replica. */
+    Consumer<Message> undeliverable = message -> {};
 
     private boolean staysDown;
     /** Whether bits on its disk have been flipped. The member may not have noticed yet. */
@@ -119,23 +120,16 @@ final class SimulatedMember {
         return startCount;
     }
 
-    /** Returns how many times its process has started. A wake-up does not count. */
-    int bootCount() {
-        return bootCount;
-    }
-
-    boolean isPassive() {
-        return proxy != null && proxy.isPassive();
-    }
-
     /** Stops the replica and closes its log, while the process keeps running. */
-    void passivate() throws IOException {
-        world.trace.fault(id, "passivates");
-        Objects.requireNonNull(replica).stop();
-        replica = null;
+    void close() {
         SegmentedLog log = disk.log();
-        disk.onStopped();
-        log.close();
+        machine.onClosed(this);
+        end("closes");
+        try {
+            log.close();
+        } catch (IOException e) {
+            machine.crashProcess(true);
+        }
     }
 
     boolean isCorrupted() {
@@ -155,7 +149,7 @@ final class SimulatedMember {
         return !world.acknowledgesUnflushed() || (replica != null && endOfLog().isAtLeastAsUpToDateAs(endBeforeCrash));
     }
 
-    private LogPosition endOfLog() {
+    LogPosition endOfLog() {
         List<Entry> synced = disk.synced();
         return synced.isEmpty()
                 ? LogPosition.ZERO
@@ -240,23 +234,13 @@ final class SimulatedMember {
 
     void start() {
         if (replica != null
-                || isPassive()
                 || staysDown
                 || !machine.mayStart(this)
                 || world.timeline.nowMicros() < bootsUntilMicros) {
             return;
         }
-        bootCount++;
-        open();
-    }
-
-    /** Starts the replica in a running process, unless it has just found itself passive. */
-    void open() {
         startCount++;
         try {
-            if (proxy != null && !proxy.beforeOpen()) {
-                return;
-            }
             disk.open();
         } catch (LogCorruptedException e) {
             onCorruptLog(e);
@@ -283,8 +267,8 @@ final class SimulatedMember {
     void receive(Message message) {
         if (replica != null) {
             replica.receive(message);
-        } else if (proxy != null) {
-            proxy.wakeSoon();
+        } else {
+            undeliverable.accept(message);
         }
     }
 
@@ -310,7 +294,7 @@ final class SimulatedMember {
             return; // docs/design/storage.md#flush-policies gives no guarantee in this case
         }
         LogPosition end = endOfLog();
-        if (replica != null || isPassive()) {
+        if (replica != null) {
             machine.stopProcess(powerLoss);
             if (losesRecords) {
                 endBeforeCrash = end.isAtLeastAsUpToDateAs(endBeforeCrash) ? end : endBeforeCrash;
@@ -329,9 +313,6 @@ final class SimulatedMember {
     }
 
     private boolean end(String reason) {
-        if (proxy != null) {
-            proxy.onProcessEnded();
-        }
         RunningReplica running = replica;
         if (running == null) {
             return false;
@@ -358,7 +339,7 @@ final class SimulatedMember {
 
     /** Restarts the machine, the process or only this member. In the last case, the redo log keeps running. */
     private void restartAfterDiskFailure() {
-        if (machine.disk.isHalted() || random.nextBoolean()) {
+        if (machine.disk.isHalted() || owner != null || random.nextBoolean()) {
             machine.crashProcess(true);
         } else if (random.nextBoolean()) {
             machine.crashProcess(false);
@@ -383,9 +364,6 @@ final class SimulatedMember {
     }
 
     void restartLater() {
-        if (proxy != null) {
-            proxy.onProcessEnded();
-        }
         long[] downMicrosMax = {20_000, 800_000, 800_000, world.faults.equals(FaultProfile.NONE) ? 20_000 : 8_000_000};
         world.timeline.after(1_000 + random.nextLong(downMicrosMax[random.nextInt(4)]), this::start);
     }

@@ -87,6 +87,10 @@ public record Scenario(
         return new Scenario(seed, size, learners, brokerFaults, settings, log, cacheBytesMax, requestEveryMicros);
     }
 
+    public Scenario withSettings(RaftSettings raft) {
+        return new Scenario(seed, size, learners, faults, raft, log, cacheBytesMax, proposeEveryMicros);
+    }
+
     public Scenario withFlush(FlushPolicy policy) {
         return new Scenario(
                 seed, size, learners, faults, settings, log.withFlush(policy), cacheBytesMax, proposeEveryMicros);

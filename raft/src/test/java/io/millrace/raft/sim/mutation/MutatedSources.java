@@ -34,10 +34,11 @@ public final class MutatedSources extends ClassLoader {
             "io.millrace.partition.",
             "io.millrace.controller.",
             "io.millrace.tiering.",
+            "io.millrace.node.",
             "io.millrace.copy.standby.");
     /** The module directories, from the root of the checkout. */
     private static final List<String> MODULES =
-            List.of("raft", "partition/replica", "controller", "partition/tiering", "client/copy");
+            List.of("raft", "partition/replica", "controller", "partition/tiering", "broker/node", "client/copy");
 
     /** One text replacement in one source file. */
     public record Patch(String className, String original, String replacement) {

@@ -1,0 +1,104 @@
+package io.millrace.node.lifecycle;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.raft.sim.mutation.Mutant;
+import io.millrace.raft.sim.mutation.MutatedSources;
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.FieldSource;
+
+/**
+ * Runs {@link LifecycleSimulation}, with and without planted bugs. {@code -Dsim.lifecycle.from=4711
+ * -Dsim.lifecycle.seeds=1} replays a seed, and {@code -Dsim.lifecycle.events=N} reports more events of the failed topic.
+ */
+class LifecycleSimulationTest {
+    private static final long FROM = Long.getLong("sim.lifecycle.from", 1);
+    private static final long SEEDS = Long.getLong("sim.lifecycle.seeds", 8);
+
+    private static final String REPORTS = GroupReports.class.getName();
+    private static final String REPLICA = ReplicaLifecycle.class.getName();
+
+    /** These need a fault within a very short state. A replica is also never reassigned to a broker that it has left. */
+    private static final Set<String> RARE_TRANSITIONS = Set.of(
+            "Deleting to Closed",
+            "Draining to Failed",
+            "Idle to Failed",
+            "Idle to Stopping",
+            "Passivating to Draining");
+
+    static final List<Mutant> MUTANTS = List.of(
+            Mutant.of("a member without a majority is advertised", REPORTS, "&& isInEqualMajority(log)", ""),
+            Mutant.of("old reports confirm a read", REPORTS, "&& peer.round() > round", ""),
+            Mutant.of("different logs count as equal", REPORTS, "&& report.last().equals(log.last())", ""),
+            Mutant.of("a passive member that is behind is not repaired", REPORTS, "&& hasUnequalPeer(log)", "&& false"),
+            Mutant.of("all equal members are advertised", REPORTS, "order.compare(peer.broker(), self) < 0", "false"),
+            Mutant.of("an idle leader wakes its followers", REPLICA, "!group.isResting(message.from().value())", "true"),
+            Mutant.of("a member stops with uncommitted entries", "io.millrace.raft.runtime.RaftMember",
+                    "status.commitIndex() == last.index() &&", "", "state.last().index() == check.index()", "true"),
+            Mutant.of(
+                    "the removal of a summary is not flushed",
+                    "io.millrace.raft.log.table.ReplicaTable",
+                    "flush(); } catch (IOException e) { setSummary",
+                    "if (closed) flush(); } catch (IOException e) { setSummary"),
+            Mutant.of("no replica is evicted", Slots.class.getName(), "|| !allowsLeaving()", "|| true"),
+            Mutant.of("a replica in use is never evicted", Slots.class.getName(), "ReplicaLifecycle::hasHadItsTurn", "any -> false"),
+            Mutant.of("initiated starts may take all slots", AdmissionQueue.class.getName(), "slots / 2", "slots"),
+            Mutant.of("an evicted replica ignores its deadline", REPLICA, "|| isDue(draining.deadlineMillis())", ""),
+            Mutant.of("the fitness of brokers is ignored", REPORTS, "usesFitness ?", "false ?"),
+            Mutant.of("a leader waits for a full follower", REPORTS, "|| fitnessOf(broker) == Fitness.CANNOT_APPEND", ""),
+            Mutant.of("files are deleted during a run", REPLICA, "!(state instanceof Stopping)) {",
+                    "!(state instanceof Stopping)) { context.effects.add(new LifecycleEffect.DeleteFiles(id));"),
+            Mutant.of("held requests lose their order", RequestGate.class.getName(), "List.copyOf(held.values())",
+                    "held.values().stream().sorted(java.util.Comparator.comparingLong(Held::waitedMillis)).toList()"),
+            // The simulation has found these bugs.
+            Mutant.of("a leader ignores a follower without a slot", REPLICA, "|| group.hasPeerWithoutSlot()", ""),
+            Mutant.of("a leader that must wake at once withdraws", REPLICA, "gate.hasClaim() &&", "gate.isAdvertised() &&"),
+            Mutant.of("a follower joins a quiesced group", REPLICA, "&& !wasRunning", ""),
+            Mutant.of("the final heartbeat wakes a follower", REPLICA, "passive.stored().raft().last().equals(quiesce.last())", "false"),
+            Mutant.of("a sweep evicts a tiered replica", Slots.class.getName(), "lastLeavingMillis <= overdueMillis", "true"));
+
+    @Test
+    void partitionsServeAndComeToRestUnderFaults() {
+        Set<String> missing = new TreeSet<>();
+        LifecycleState.TRANSITIONS.forEach(
+                (from, successors) -> successors.forEach(to -> missing.add(LifecycleSimulation.nameOf(from, to))));
+        long summaryReads = 0;
+        for (long seed = FROM; seed < FROM + SEEDS; seed++) {
+            LifecycleSimulation simulation = new LifecycleSimulation(seed);
+            simulation.run();
+            missing.removeAll(simulation.transitions());
+            summaryReads += simulation.summaryReads();
+        }
+        if (SEEDS >= 8) {
+            assertThat(missing).isSubsetOf(SEEDS >= 200 ? Set.of("Deleting to Closed") : RARE_TRANSITIONS);
+            assertThat(summaryReads).isGreaterThan(10 * SEEDS);
+        }
+    }
+
+    @Test
+    void sameSeedGivesSameTrace() {
+        LifecycleSimulation first = new LifecycleSimulation(FROM);
+        LifecycleSimulation second = new LifecycleSimulation(FROM);
+        first.run();
+        second.run();
+        assertThat(second.traceHash()).isEqualTo(first.traceHash());
+    }
+
+    @ParameterizedTest(name = "{0}")
+    @FieldSource("MUTANTS")
+    @Tag("slow")
+    void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
+        Object found = MutatedSources.with(mutant.patches())
+                .loadClass(LifecycleSimulation.class.getName())
+                .getMethod("findViolation", long.class, long.class)
+                .invoke(null, mutant.likelySeed(), 500);
+        System.out.printf("%s: %s%n", mutant, found);
+        assertThat(found).isNotNull();
+    }
+}
