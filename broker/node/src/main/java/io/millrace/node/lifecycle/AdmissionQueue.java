@@ -59,7 +59,7 @@ final class AdmissionQueue {
         queue.putIfAbsent(id, nowMillis);
     }
 
-    /** Withdraws a join, because the group has stopped on the other brokers. */
+    /** Withdraws a join, because the group no longer needs the replica. */
     void withdrawJoin(ReplicaId id) {
         if (isQueued(id) && !isInitiated(id)) {
             queue.remove(id);

@@ -124,7 +124,8 @@ final class ReplicaLifecycle {
                 // An election follows, but its first Raft message comes only after that member has opened its log. A
                 // group that was already running may be quiesced, and its leader would then never contact this member.
                 join();
-            } else if (!group.has(MemberReport.Kind.ACTIVE)) {
+            } else if (group.isResting(broker) && !group.has(MemberReport.Kind.ACTIVE)) {
+                // A member that has stopped without a summary will try again, so this one keeps its position for it.
                 context.queue.withdrawJoin(id);
             }
         }
