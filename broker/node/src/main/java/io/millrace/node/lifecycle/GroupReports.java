@@ -145,9 +145,12 @@ final class GroupReports {
         return !hasRunningPeer() && isInEqualMajority(log) && isFirstOfEquals(log);
     }
 
-    /** Returns whether this member must wake the group because the logs differ. Of equal members, only one does. */
+    /**
+     * Returns whether this member must wake the group because the logs differ. Of equal members, only one does. If a
+     * member is advertised, only that one does, because it might otherwise get its slot too late to be elected.
+     */
     boolean needsRepair(IdleState log) {
-        return !hasRunningPeer() && hasUnequalPeer(log) && isFirstOfEquals(log);
+        return !hasRunningPeer() && hasUnequalPeer(log) && isFirstOfEquals(log) && (isInEqualMajority(log) || !hasEqualMajorityOfPeers());
     }
 
     /**
