@@ -95,6 +95,13 @@ final class GroupReports {
         return peerOn(broker).is(MemberReport.Kind.PASSIVE) || peerOn(broker).is(MemberReport.Kind.IDLE_LEADER);
     }
 
+    /** Returns whether a member has neither a run nor a summary, on a broker that has no free slot for it. */
+    boolean hasPeerWithoutSlot() {
+        return brokers.stream()
+                .anyMatch(broker -> peerOn(broker).is(MemberReport.Kind.UNKNOWN)
+                        && context.exchange.statusOf(broker).crowded());
+    }
+
     Optional<Peer> idleLeader() {
         return peers.stream()
                 .filter(peer -> peer.is(MemberReport.Kind.IDLE_LEADER))
@@ -138,9 +145,12 @@ final class GroupReports {
         return !hasRunningPeer() && isInEqualMajority(log) && isFirstOfEquals(log);
     }
 
-    /** Returns whether this member must wake the group because the logs differ. Of equal members, only one does. */
+    /**
+     * Returns whether this member must wake the group because the logs differ. Of equal members, only one does. If a
+     * member is advertised, only that one does, because it might otherwise get its slot too late to be elected.
+     */
     boolean needsRepair(IdleState log) {
-        return !hasRunningPeer() && hasUnequalPeer(log) && isFirstOfEquals(log);
+        return !hasRunningPeer() && hasUnequalPeer(log) && isFirstOfEquals(log) && (isInEqualMajority(log) || !hasEqualMajorityOfPeers());
     }
 
     /**

@@ -117,11 +117,15 @@ final class ReplicaLifecycle {
 
     /** See {@link GroupReports#onReport}. */
     void onReport(int broker, MemberReport report, long round) {
+        boolean wasRunning = group.hasRunningPeer();
         if (group.onReport(broker, report, round)) {
             nextCheckMillis = context.nowMillis;
-            if (report.kind() == MemberReport.Kind.ACTIVE) {
-                join(); // Its first Raft message would come later, after it has opened its log.
-            } else if (!group.has(MemberReport.Kind.ACTIVE)) {
+            if (report.kind() == MemberReport.Kind.ACTIVE && !wasRunning) {
+                // An election follows, but its first Raft message comes only after that member has opened its log. A
+                // group that was already running may be quiesced, and its leader would then never contact this member.
+                join();
+            } else if (group.isResting(broker) && !group.has(MemberReport.Kind.ACTIVE)) {
+                // A member that has stopped without a summary will try again, so this one keeps its position for it.
                 context.queue.withdrawJoin(id);
             }
         }
@@ -178,7 +182,11 @@ final class ReplicaLifecycle {
 
     /** An idle leader may still send heartbeats, and they can arrive after it has stopped. Those start nothing. */
     private void onRaftMessage(Message message) {
-        if (!group.isResting(message.from().value())) {
+        if (message instanceof Message.Quiesce quiesce
+                && state instanceof Passive passive
+                && passive.stored().raft().last().equals(quiesce.last())) {
+            context.queue.withdrawJoin(id); // The leader needs nothing from this member, and will not contact it again.
+        } else if (!group.isResting(message.from().value())) {
             join();
         }
         // Raft repeats all messages, but a candidate would first wait for a timeout.
@@ -336,10 +344,12 @@ final class ReplicaLifecycle {
         if (log.leader() == id.brokerId() && group.has(MemberReport.Kind.ACTIVE)) {
             join(); // A quiesced follower sends nothing, because it believes that this replica still leads.
         }
-        if (group.isAdvertised(log)) {
+        // A replica that is about to start keeps its claim, because it will probably be elected.
+        boolean keepsClaim = gate.hasClaim() && context.queue.isQueued(id);
+        if (group.isAdvertised(log) || (keepsClaim && !gate.isAdvertised())) {
             gate.advertise(summary);
-        } else if (!gate.isAdvertised() || !context.queue.isQueued(id)) {
-            gate.withdrawClaim(); // A replica that is about to start keeps it, because it will probably be elected.
+        } else if (!keepsClaim) {
+            gate.withdrawClaim();
         }
         if (!assignment.allows(log) && canElect()) {
             context.queue.request(id, StartReason.OPEN);
@@ -425,7 +435,7 @@ final class ReplicaLifecycle {
             throw new IllegalStateException("Illegal transition of " + id + " from " + state + " to " + next);
         }
         if (needsSlot()) {
-            context.slots.onTransition(this, state, next);
+            context.slots.onTransition(this, state, next, context.nowMillis);
         }
         if (state instanceof Waking || next instanceof Deleting) {
             context.queue.remove(id);
@@ -538,13 +548,19 @@ final class ReplicaLifecycle {
         return Math.max(((Running) state).sinceMillis(), Math.min(context.probes.lastUseMillis(id), context.nowMillis));
     }
 
+    boolean mayPassivate() {
+        return assignment.mayPassivate();
+    }
+
     boolean hasHadItsTurn() {
         return context.nowMillis - turnStartMillis >= Slots.TURN_MILLIS;
     }
 
-    /** Once one member has passivated or wants to, the others follow as soon as they are not in use. */
+    /** Once one member has given up its slot or wants to, the others follow as soon as they are not in use. */
     private long idleAtMillis() {
-        boolean follows = group.has(MemberReport.Kind.PASSIVE) || group.has(MemberReport.Kind.IDLE_LEADER);
+        boolean follows = group.has(MemberReport.Kind.PASSIVE)
+                || group.has(MemberReport.Kind.IDLE_LEADER)
+                || group.hasPeerWithoutSlot();
         long idleMillis = context.conditions.idleMillis();
         return lastUseMillis() + (follows ? Math.min(idleMillis, Slots.TURN_MILLIS) : idleMillis);
     }
