@@ -1,5 +1,7 @@
 package io.millrace.node.lifecycle;
 
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
@@ -31,7 +33,9 @@ import java.util.concurrent.Executor;
 
 /** The part of the {@link ReplicaManager} that performs the effects of the lifecycle. It takes no decision. */
 final class EffectRunner implements LifecycleCore.Probes {
-    /** Runs blocking tasks one at a time, so that thousands of deletions do not take all threads from the logs. */
+    private static final Logger LOG = LoggerFactory.getLogger(EffectRunner.class);
+
+/** Runs blocking tasks one at a time, so that thousands of deletions do not take all threads from the logs. */
     final Executor fileTasks;
 
     /** The connected brokers. */
@@ -149,6 +153,8 @@ final class EffectRunner implements LifecycleCore.Probes {
             registry.addresses.put(id.groupKey(), address);
         } else if (before instanceof LifecycleState.Passive) {
             registry.wakeUps.increment();
+} else if (before instanceof LifecycleState.Failed failed) {
+LOG.info("Reopening {} after its failure: {}", id, failed.cause().problem());
         } else if (before instanceof LifecycleState.Running && state instanceof LifecycleState.Draining) {
             registry.evictions.increment();
         }

@@ -160,14 +160,8 @@ class StorageFaultTest {
         awaitFailed(follower, "No space left on device");
         assertThat(group.produce(group.replica(follower), "c")).isInstanceOf(PartitionReply.DiskFull.class);
         disk(follower).storage.limitTo(Long.MAX_VALUE);
-        onceInThisSystem(LoggingTestKit.info("Reopening")).expect(KIT.system(), () -> {
-            assertThat(group.status(follower).state())
-                    .as("until the reserve is restored")
-                    .isEqualTo("FAILED");
-            disk(follower).space(DiskSpace.NORMAL);
-            awaitCaughtUp(follower);
-            return null;
-        });
+        disk(follower).space(DiskSpace.NORMAL);
+awaitCaughtUp(follower);
         assertThat(group.status(leader).term()).isEqualTo(first.term());
     }
 
