@@ -116,6 +116,7 @@
     <sim.membership.seeds>8</sim.membership.seeds>
     <sim.compaction.seeds>4</sim.compaction.seeds>
     <sim.reassignment.seeds>14</sim.reassignment.seeds>
+    <sim.lifecycle.seeds>8</sim.lifecycle.seeds>
   </properties>
 
   <dependencyManagement>
@@ -842,6 +843,7 @@
             <sim.membership.seeds>${sim.membership.seeds}</sim.membership.seeds>
             <sim.compaction.seeds>${sim.compaction.seeds}</sim.compaction.seeds>
             <sim.reassignment.seeds>${sim.reassignment.seeds}</sim.reassignment.seeds>
+            <sim.lifecycle.seeds>${sim.lifecycle.seeds}</sim.lifecycle.seeds>
             <!-- Otherwise ArchUnit also imports every library class that ours refer to. -->
             <archunit.resolveMissingDependenciesFromClassPath>false</archunit.resolveMissingDependenciesFromClassPath>
             <!-- A busy machine exceeds Akka's limits of 3 and 5 seconds. -->
@@ -909,6 +911,7 @@
         <sim.membership.seeds>40</sim.membership.seeds>
         <sim.compaction.seeds>12</sim.compaction.seeds>
         <sim.reassignment.seeds>75</sim.reassignment.seeds>
+        <sim.lifecycle.seeds>30</sim.lifecycle.seeds>
       </properties>
     </profile>
     <profile>
@@ -925,6 +928,7 @@
         <sim.membership.seeds>40</sim.membership.seeds>
         <sim.compaction.seeds>12</sim.compaction.seeds>
         <sim.reassignment.seeds>75</sim.reassignment.seeds>
+        <sim.lifecycle.seeds>200</sim.lifecycle.seeds>
       </properties>
     </profile>
     <profile>

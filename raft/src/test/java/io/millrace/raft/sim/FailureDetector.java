@@ -46,7 +46,8 @@ final class FailureDetector {
 
     boolean isReachable(NodeId node) {
         MemberOwner owner = replica.member.owner;
-        return node.equals(replica.id()) || (owner == null ? reachable.containsKey(node) : owner.isReachable(node.value()));
+        return node.equals(replica.id())
+                || (owner == null ? reachable.containsKey(node) : owner.isReachable(node.value()));
     }
 
     /** Usually notices at once that a process has opened or closed its connections. A power failure closes none. */
@@ -103,7 +104,8 @@ final class FailureDetector {
     private boolean isHeard(SimulatedMember other) {
         RunningReplica running = other.replica();
         return !world.behavior.detectsFailures()
-                || (running != null && running.isRunning()
+                || (running != null
+                        && running.isRunning()
                         && !world.network.isCut(replica.id(), other.id)
                         && !world.network.isCut(other.id, replica.id()));
     }

@@ -93,7 +93,8 @@ public final class OwnedMember {
 
     /** Returns whether the member has neither files nor a journal, and has never lost them. */
     public boolean isNew() {
-        return member.disk.storage().list().isEmpty() && member.journal.durable().equals(HardState.INITIAL);
+        return member.disk.storage().list().isEmpty()
+                && member.journal.durable().equals(HardState.INITIAL);
     }
 
     /** Returns the last durable entry. */

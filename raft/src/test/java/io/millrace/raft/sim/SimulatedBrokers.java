@@ -1,6 +1,5 @@
 package io.millrace.raft.sim;
 
-import java.util.function.UnaryOperator;
 import com.google.errorprone.annotations.FormatMethod;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.sim.environment.Fault;
@@ -22,6 +21,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -90,7 +90,10 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.BrokerProcess> {
 
     /** @param adjust changes the random parameters of the group */
     public SimulatedGroup bootstrap(
-            String name, Collection<Integer> voters, Supplier<ObservableStateMachine> stateMachines, UnaryOperator<Scenario> adjust) {
+            String name,
+            Collection<Integer> voters,
+            Supplier<ObservableStateMachine> stateMachines,
+            UnaryOperator<Scenario> adjust) {
         long requestEveryMicros = 50_000L << random.nextInt(4);
         World world = new World(
                 name,

@@ -1,7 +1,5 @@
 package io.millrace.raft.sim;
 
-import java.util.function.LongConsumer;
-import java.util.function.IntPredicate;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.model.Entry;
@@ -20,6 +18,8 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.function.IntPredicate;
+import java.util.function.LongConsumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 

@@ -1,6 +1,5 @@
 package io.millrace.raft.sim;
 
-import java.util.function.Consumer;
 import io.millrace.raft.log.LogCorruptedException;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.message.HardState;
@@ -24,6 +23,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** A member across restarts. Its machine, journal and disk survive crashes, but its {@link RunningReplica} does not. */
@@ -233,10 +233,7 @@ final class SimulatedMember {
     }
 
     void start() {
-        if (replica != null
-                || staysDown
-                || !machine.mayStart(this)
-                || world.timeline.nowMicros() < bootsUntilMicros) {
+        if (replica != null || staysDown || !machine.mayStart(this) || world.timeline.nowMicros() < bootsUntilMicros) {
             return;
         }
         startCount++;

@@ -150,7 +150,10 @@ final class GroupReports {
      * member is advertised, only that one does, because it might otherwise get its slot too late to be elected.
      */
     boolean needsRepair(IdleState log) {
-        return !hasRunningPeer() && hasUnequalPeer(log) && isFirstOfEquals(log) && (isInEqualMajority(log) || !hasEqualMajorityOfPeers());
+        return !hasRunningPeer()
+                && hasUnequalPeer(log)
+                && isFirstOfEquals(log)
+                && (isInEqualMajority(log) || !hasEqualMajorityOfPeers());
     }
 
     /**

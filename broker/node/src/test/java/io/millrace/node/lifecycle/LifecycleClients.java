@@ -83,8 +83,11 @@ final class LifecycleClients {
                 : null;
         cluster.check(!cluster.leadersAreFixed || target != null, topic, "a client finds no leader");
         if (leader.isEmpty()) {
-            topic.brokers.forEach(broker -> cluster.brokers.send(router, broker, node -> node.tell(
-                    new LifecycleEvent.MessageArrived(topic.idOn(broker), ReplicaMessage.Open.INSTANCE))));
+            topic.brokers.forEach(broker -> cluster.brokers.send(
+                    router,
+                    broker,
+                    node -> node.tell(
+                            new LifecycleEvent.MessageArrived(topic.idOn(broker), ReplicaMessage.Open.INSTANCE))));
         }
         if (target == null) {
             client.accept(new PartitionReply.NotLeader(0, leader));
@@ -98,12 +101,17 @@ final class LifecycleClients {
         })));
     }
 
-    private PartitionCommand.Request request(SimulatedTopic topic, Operation operation, ActorRef<PartitionReply> replyTo) {
+    private PartitionCommand.Request request(
+            SimulatedTopic topic, Operation operation, ActorRef<PartitionReply> replyTo) {
         return switch (operation) {
             case WRITE -> new PartitionCommand.Produce(lastRequestId, Payload.EMPTY, 1, replyTo);
-            case READ_END -> new PartitionCommand.GetOffsets(lastRequestId, OptionalLong.empty(), ReadMode.LEADER.asLinearizable(), replyTo);
+            case READ_END ->
+                new PartitionCommand.GetOffsets(
+                        lastRequestId, OptionalLong.empty(), ReadMode.LEADER.asLinearizable(), replyTo);
             case FETCH -> new PartitionCommand.Fetch(lastRequestId, 0, 1, 1, 0, replyTo);
-            case POLL -> new PartitionCommand.Fetch(lastRequestId, topic.group.endOffset(), 1, 1, cluster.random.nextLong(15_000), replyTo);
+            case POLL ->
+                new PartitionCommand.Fetch(
+                        lastRequestId, topic.group.endOffset(), 1, 1, cluster.random.nextLong(15_000), replyTo);
         };
     }
 
@@ -112,7 +120,8 @@ final class LifecycleClients {
         if (cluster.leadersAreFixed && !(reply instanceof PartitionReply.Result)) {
             cluster.check(false, topic, "a client gets " + reply);
         }
-        if (reply instanceof PartitionReply.Offsets offsets && offsets.highWatermark() != SimulatedRun.CHECKED_ELSEWHERE) {
+        if (reply instanceof PartitionReply.Offsets offsets
+                && offsets.highWatermark() != SimulatedRun.CHECKED_ELSEWHERE) {
             endCheck.accept(offsets.highWatermark());
             summaryReads++;
         }
@@ -120,7 +129,10 @@ final class LifecycleClients {
 
     /** Returns the topics with a request that has no response, although its broker has not crashed. */
     List<SimulatedTopic> waitingTopics() {
-        return inFlight.values().stream().filter(sent -> sent.node().isAlive()).map(Sent::topic).toList();
+        return inFlight.values().stream()
+                .filter(sent -> sent.node().isAlive())
+                .map(Sent::topic)
+                .toList();
     }
 
     /** Returns how many linearizable reads were served from a summary. */

@@ -34,11 +34,12 @@ final class LifecycleCluster {
     final SimulatedBrokers<SimulatedNode> brokers;
     final List<Integer> brokerIds;
     final Observer observer;
-    final long idleMillis;
     final Map<Integer, Integer> slots = new TreeMap<>();
 
     /** Includes the deleted topics. */
     final List<SimulatedTopic> allTopics = new ArrayList<>();
+
+    long idleMillis;
 
     /** Must be incremented after each change of a topic. */
     long metadataVersion;
@@ -56,7 +57,8 @@ final class LifecycleCluster {
         this.observer = observer;
         this.brokerIds = IntStream.rangeClosed(1, random.nextInt(3, 6)).boxed().toList();
         this.brokers = new SimulatedBrokers<>(seed, brokerIds.size(), broker -> new SimulatedNode(this, broker));
-        this.idleMillis = anyOf(List.of(300L, 1_000L, 4_000L, BrokerConditions.NEVER_IDLE, BrokerConditions.NEVER_IDLE));
+        this.idleMillis =
+                anyOf(List.of(300L, 1_000L, 4_000L, BrokerConditions.NEVER_IDLE, BrokerConditions.NEVER_IDLE));
         brokerIds.forEach(this::chooseSlots);
         for (int count = random.nextInt(10, 31); count > 0; count--) {
             createTopic();
@@ -75,8 +77,8 @@ final class LifecycleCluster {
                 ? anyOf(List.of(Assignment.Kind.TIERED, Assignment.Kind.INTERNAL))
                 : Assignment.Kind.ORDINARY;
         int number = allTopics.size() + 1;
-        SimulatedGroup group =
-                brokers.bootstrap("t" + number, replicas, HashingStateMachine::new, scenario -> scenario.withSettings(RAFT));
+        SimulatedGroup group = brokers.bootstrap(
+                "t" + number, replicas, HashingStateMachine::new, scenario -> scenario.withSettings(RAFT));
         allTopics.add(new SimulatedTopic(number, replicas, group, kind, random.nextBoolean()));
         metadataVersion++;
     }
@@ -120,7 +122,12 @@ final class LifecycleCluster {
 
     BrokerConditions conditionsOf(int broker, boolean mayStart) {
         return new BrokerConditions(
-                Objects.requireNonNull(slots.get(broker)), idleMillis, diskOf(broker).space(), false, mayStart, false);
+                Objects.requireNonNull(slots.get(broker)),
+                idleMillis,
+                diskOf(broker).space(),
+                false,
+                mayStart,
+                false);
     }
 
     long nowMillis() {

@@ -16,8 +16,10 @@ import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.log.storage.DiskSpace;
+import io.millrace.raft.message.Message;
 import io.millrace.raft.model.IdleState;
 import io.millrace.raft.model.LogPosition;
+import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Payload;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -264,6 +266,118 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
         assertThatIllegalStateException()
                 .isThrownBy(() -> step(new LifecycleEvent.Started(A)))
                 .withMessageContaining("from Passive");
+    }
+
+    // The simulation has found the following cases, some of them in only one of several hundred seeds.
+
+    @Test
+    void unusedLeaderFollowsAMemberThatWasEvictedWithoutASummary() {
+        wake(A);
+        var crowded = new BrokerStatus(Fitness.CANNOT_APPEND, true);
+        step(new LifecycleEvent.ReportsReceived(
+                2, new ReportBatch(0, false, crowded, Map.of(A, MemberReport.UNKNOWN))));
+
+        pass(1_000);
+        step(new LifecycleEvent.FoundIdle(A, LOG));
+
+        assertThat(states.get(A)).isInstanceOf(LifecycleState.Idle.class);
+    }
+
+    @Test
+    void leaderKeepsItsClaimIfAFollowerStartsWhileItPassivates() {
+        evictB();
+        step(new LifecycleEvent.FoundIdle(B, LOG));
+        reportFromBoth(B, PASSIVE);
+        report(2, B, MemberReport.ACTIVE, 0);
+
+        step(new LifecycleEvent.Stopped(B, Optional.of(SUMMARY)));
+
+        assertThat(all(LifecycleEffect.Disclaim.class)).isEmpty();
+    }
+
+    @Test
+    void followerStaysPassiveUntilARunningLeaderNeedsIt() {
+        ReplicaId follower = passiveFollowerOfBroker2();
+
+        report(2, follower, MemberReport.ACTIVE, 0);
+        sendFromBroker2(follower, finalHeartbeat());
+        assertThat(started()).isEmpty();
+
+        sendFromBroker2(follower, finalHeartbeat().asHeartbeat());
+        assertThat(started()).containsExactly(follower);
+    }
+
+    @Test
+    void followerGivesUpItsJoinWhenTheGroupQuiesces() {
+        ReplicaId follower = passiveFollowerOfBroker2();
+        wake(A);
+        wake(B);
+        report(2, follower, MemberReport.ACTIVE, 0);
+        sendFromBroker2(follower, finalHeartbeat().asHeartbeat());
+
+        sendFromBroker2(follower, finalHeartbeat());
+        pass(5_000);
+
+        assertThat(states.values()).noneMatch(LifecycleState::isLeaving);
+    }
+
+    @Test
+    void joinKeepsItsPositionIfTheInitiatorGivesUp() {
+        wake(A);
+        wake(B);
+        report(2, C, MemberReport.ACTIVE, 0);
+        report(2, C, MemberReport.UNKNOWN, 0);
+
+        step(new LifecycleEvent.Stopped(A, Optional.empty()));
+
+        assertThat(started()).containsExactly(C);
+    }
+
+    @Test
+    void laggingMemberLeavesTheRepairToTheAdvertisedOne() {
+        ReplicaId follower = passiveFollowerOfBroker2();
+        var ahead = new MemberReport(MemberReport.Kind.PASSIVE, new LogPosition(10, 4));
+
+        report(3, follower, ahead, 0);
+        report(2, follower, ahead, 0);
+
+        assertThat(started()).isEmpty();
+    }
+
+    @Test
+    void tieredReplicaIsNotEvictedWhileAnotherSlotChangesHands() {
+        ReplicaId follower = passiveFollowerOfBroker2();
+        wake(A);
+        wake(B);
+        assign(A, Assignment.Kind.TIERED, Optional.empty());
+        send(C, write(1));
+        report(2, follower, MemberReport.ACTIVE, 0);
+        sendFromBroker2(follower, finalHeartbeat().asHeartbeat());
+
+        pass(2_500);
+
+        assertThat(states.get(A)).isInstanceOf(LifecycleState.Running.class);
+    }
+
+    /** Adds a replica whose leader is idle, but still runs. */
+    private ReplicaId passiveFollowerOfBroker2() {
+        ReplicaId id = new ReplicaId("t", 7, 3, 1);
+        long never = ReplicaSummary.NEVER;
+        var summary =
+                new ReplicaSummary(new IdleState(LOG.last(), 2, BROKERS), 0, 5, 5, 0, 100, 0, never, never, never);
+        var assignment = new Assignment(Assignment.Kind.ORDINARY, BROKERS, false, 0, Optional.empty());
+        step(new LifecycleEvent.AssignmentsChanged(
+                List.of(), List.of(new LifecycleEvent.Assigned(id, assignment, Optional.of(summary), 0, false))));
+        report(2, id, new MemberReport(MemberReport.Kind.IDLE_LEADER, LOG.last()), 0);
+        return id;
+    }
+
+    private static Message.Quiesce finalHeartbeat() {
+        return new Message.Quiesce(new NodeId(2), new NodeId(1), LOG.last().term(), LOG.last());
+    }
+
+    private void sendFromBroker2(ReplicaId id, Message message) {
+        step(new LifecycleEvent.RaftMessageArrived(id, message));
     }
 
     private void evictB() {

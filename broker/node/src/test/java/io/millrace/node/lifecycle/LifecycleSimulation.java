@@ -25,8 +25,12 @@ import org.jspecify.annotations.Nullable;
 public final class LifecycleSimulation {
     private static final long CHAOS_MILLIS = 30_000;
 
-    /** The time in which all partitions must serve a write, when all are requested at once. */
-    private static final long SERVICE_MILLIS_MAX = 120_000;
+    /**
+     * The time in which all partitions must serve a write, when all are requested at once. A broker with two slots
+     * initiates one start at a time. Each of 30 clients may wait for the two other reasons, and a start that finds no
+     * leader takes 6 s.
+     */
+    private static final long SERVICE_MILLIS_MAX = 30 * 3 * 6_000;
 
     /** A cluster is at rest if no replica changes its state for longer than the longest backoff. */
     private static final long QUIET_MILLIS = Backoff.REPLICA_RESTART.delayMax().toMillis() + 10_000;
@@ -60,7 +64,8 @@ public final class LifecycleSimulation {
             try {
                 new LifecycleSimulation(seed).run();
             } catch (SimulationFailure e) {
-                return "seed " + seed + ": " + String.valueOf(e.getMessage()).lines().findFirst().orElseThrow();
+                return "seed " + seed + ": "
+                        + String.valueOf(e.getMessage()).lines().findFirst().orElseThrow();
             }
         }
         return null;
@@ -73,6 +78,7 @@ public final class LifecycleSimulation {
         restWithoutFaults();
         loseOneBroker();
         sweepIdlePartitions();
+        wakeOnAllBrokersAtOnce();
     }
 
     /** Returns the {@link #nameOf names} of the transitions that have occurred. */
@@ -193,7 +199,9 @@ public final class LifecycleSimulation {
             SimulatedNode leader = requireOneLeader(topic, cluster.brokerIds);
             // A leader that still runs transfers its leadership at the next write.
             require(
-                    leader.broker != full || topic.brokers.size() == 1 || leader.stateOf(topic).takesSlot(),
+                    leader.broker != full
+                            || topic.brokers.size() == 1
+                            || leader.stateOf(topic).takesSlot(),
                     topic,
                     "a broker with a full disk is advertised");
         }
@@ -208,7 +216,10 @@ public final class LifecycleSimulation {
                 continue;
             }
             requireOneLeader(topic, cluster.brokerIds);
-            long ends = topic.brokers.stream().map(broker -> topic.group.ownedBy(broker).endOfLog()).distinct().count();
+            long ends = topic.brokers.stream()
+                    .map(broker -> topic.group.ownedBy(broker).endOfLog())
+                    .distinct()
+                    .count();
             require(ends == 1, topic, "the logs differ");
             require(topic.cleanupMillis.isEmpty(), topic, "a cleanup is overdue");
             require(
@@ -221,9 +232,14 @@ public final class LifecycleSimulation {
     /** Other members must take over without waking. The lost ones must later catch up without a client. */
     private void loseOneBroker() {
         int lost = cluster.anyOf(cluster.brokerIds);
-        List<Integer> others = cluster.brokerIds.stream().filter(broker -> broker != lost).toList();
-        List<SimulatedTopic> replicated = cluster.topics().stream().filter(topic -> topic.brokers.size() > 1).toList();
+        List<Integer> others =
+                cluster.brokerIds.stream().filter(broker -> broker != lost).toList();
+        List<SimulatedTopic> replicated = cluster.topics().stream()
+                .filter(topic -> topic.brokers.size() > 1)
+                .toList();
+        List<SimulatedTopic> written = cluster.someOf(replicated, 4);
         staysPassive = replicated.stream()
+                .filter(topic -> !written.contains(topic))
                 .filter(topic -> allReplicas(topic, LifecycleState.Passive.class::isInstance))
                 .toList();
         if (random.nextBoolean()) {
@@ -231,10 +247,13 @@ public final class LifecycleSimulation {
         } else {
             brokers.powerOff(lost);
         }
+        // An isolated broker is still advertised until it notices that, but must not return its old offsets.
+        clients.every(100, () -> written.forEach(topic -> clients.send(topic, Operation.READ_END)));
+        requireWrites("without one broker", written, others);
         runFor(5_000);
+        clients.stop();
         staysPassive.forEach(topic -> requireOneLeader(topic, others));
         staysPassive = List.of();
-        requireWrites("without one broker", cluster.someOf(replicated, 4), others);
         runFor(random.nextLong(10_000));
         restWithoutFaults();
     }
@@ -248,13 +267,32 @@ public final class LifecycleSimulation {
             requireWrites("before a sweep", List.of(hot), cluster.brokerIds);
             keepHot(List.of(hot));
         }
-        clients.every(200, () -> clients.send(cluster.anyOf(ordinary), cluster.anyOf(List.of(Operation.POLL, Operation.READ_END))));
+        clients.every(
+                200,
+                () -> clients.send(
+                        cluster.anyOf(ordinary), cluster.anyOf(List.of(Operation.POLL, Operation.READ_END))));
         for (SimulatedTopic topic : cluster.someOf(ordinary, 12)) {
             sendBurst(topic);
             requireWrites("in a sweep", List.of(topic), cluster.brokerIds);
         }
         clients.stop();
         requireRest("after a sweep");
+    }
+
+    /** Each broker could fill its slots with its own groups, which would all wait for their other members. */
+    private void wakeOnAllBrokersAtOnce() {
+        cluster.leadersAreFixed = false;
+        cluster.topics(Assignment.Kind.TIERED).forEach(cluster::delete);
+        cluster.slots.replaceAll((broker, slots) -> 2);
+        cluster.idleMillis = 1_000; // All groups must begin passive.
+        requireRest("with fewer slots");
+        cluster.leadersAreFixed = true;
+        List<SimulatedTopic> requested = cluster.nodes(cluster.brokerIds).stream()
+                .flatMap(node -> cluster.topics(Assignment.Kind.ORDINARY).stream()
+                        .filter(node.directory::claims)
+                        .limit(2))
+                .toList();
+        requireWrites("on all brokers at once", requested, cluster.brokerIds);
     }
 
     // Actions
@@ -295,7 +333,9 @@ public final class LifecycleSimulation {
             }
         }
         brokers.runUntil(
-                () -> "a write " + phase + ": " + cluster.describe(waiting.get(0)), SERVICE_MILLIS_MAX, waiting::isEmpty);
+                () -> "a write " + phase + ": " + cluster.describe(waiting.get(0)),
+                SERVICE_MILLIS_MAX,
+                waiting::isEmpty);
     }
 
     private void requireRest(String phase) {
@@ -314,11 +354,16 @@ public final class LifecycleSimulation {
 
     /** Returns the only broker that claims the topic. All these routers must know it. */
     private SimulatedNode requireOneLeader(SimulatedTopic topic, List<Integer> routers) {
-        List<SimulatedNode> leaders = cluster.nodes(topic.brokers).stream().filter(node -> node.directory.claims(topic)).toList();
+        List<SimulatedNode> leaders = cluster.nodes(topic.brokers).stream()
+                .filter(node -> node.directory.claims(topic))
+                .toList();
         require(leaders.size() == 1, topic, leaders.size() + " brokers claim a partition");
         OptionalInt leader = OptionalInt.of(leaders.get(0).broker);
         for (SimulatedNode router : cluster.nodes(routers)) {
-            require(router.directory.leaderOf(topic).equals(leader), topic, "broker " + router.broker + " ignores the claim");
+            require(
+                    router.directory.leaderOf(topic).equals(leader),
+                    topic,
+                    "broker " + router.broker + " ignores the claim");
         }
         return leaders.get(0);
     }
@@ -340,7 +385,10 @@ public final class LifecycleSimulation {
     }
 
     private static boolean needsOperator(SimulatedNode node, SimulatedTopic topic) {
-        return node.stateOf(topic).failure().filter(failure -> failure.kind() == ReplicaFailure.Kind.PERMANENT).isPresent();
+        return node.stateOf(topic)
+                .failure()
+                .filter(failure -> failure.kind() == ReplicaFailure.Kind.PERMANENT)
+                .isPresent();
     }
 
     private int fewestSlots() {

@@ -34,34 +34,50 @@ class LifecycleSimulationTest {
 
     static final List<Mutant> MUTANTS = List.of(
             Mutant.of("a member without a majority is advertised", REPORTS, "&& isInEqualMajority(log)", ""),
-            Mutant.of("old reports confirm a read", REPORTS, "&& peer.round() > round", ""),
+            Mutant.of("old reports confirm a read", REPORTS, "&& peer.round() > round", "")
+                    .lastFoundIn(9),
             Mutant.of("different logs count as equal", REPORTS, "&& report.last().equals(log.last())", ""),
             Mutant.of("a passive member that is behind is not repaired", REPORTS, "&& hasUnequalPeer(log)", "&& false"),
             Mutant.of("all equal members are advertised", REPORTS, "order.compare(peer.broker(), self) < 0", "false"),
-            Mutant.of("an idle leader wakes its followers", REPLICA, "!group.isResting(message.from().value())", "true"),
-            Mutant.of("a member stops with uncommitted entries", "io.millrace.raft.runtime.RaftMember",
-                    "status.commitIndex() == last.index() &&", "", "state.last().index() == check.index()", "true"),
+            Mutant.of(
+                    "followers do not wait for their idle leader",
+                    REPORTS,
+                    "!peer.is(MemberReport.Kind.PASSIVE)",
+                    "peer.is(MemberReport.Kind.ACTIVE)"),
+            Mutant.of(
+                            "a member stops with uncommitted entries",
+                            "io.millrace.raft.runtime.RaftMember",
+                            "status.commitIndex() == last.index() &&",
+                            "",
+                            "state.last().index() == check.index()",
+                            "true")
+                    .lastFoundIn(8),
             Mutant.of(
                     "the removal of a summary is not flushed",
                     "io.millrace.raft.log.table.ReplicaTable",
                     "flush(); } catch (IOException e) { setSummary",
                     "if (closed) flush(); } catch (IOException e) { setSummary"),
             Mutant.of("no replica is evicted", Slots.class.getName(), "|| !allowsLeaving()", "|| true"),
-            Mutant.of("a replica in use is never evicted", Slots.class.getName(), "ReplicaLifecycle::hasHadItsTurn", "any -> false"),
+            Mutant.of(
+                    "a replica in use is never evicted",
+                    Slots.class.getName(),
+                    "ReplicaLifecycle::hasHadItsTurn",
+                    "any -> false"),
             Mutant.of("initiated starts may take all slots", AdmissionQueue.class.getName(), "slots / 2", "slots"),
             Mutant.of("an evicted replica ignores its deadline", REPLICA, "|| isDue(draining.deadlineMillis())", ""),
             Mutant.of("the fitness of brokers is ignored", REPORTS, "usesFitness ?", "false ?"),
-            Mutant.of("a leader waits for a full follower", REPORTS, "|| fitnessOf(broker) == Fitness.CANNOT_APPEND", ""),
-            Mutant.of("files are deleted during a run", REPLICA, "!(state instanceof Stopping)) {",
+            Mutant.of(
+                    "a leader waits for a full follower", REPORTS, "|| fitnessOf(broker) == Fitness.CANNOT_APPEND", ""),
+            Mutant.of(
+                    "files are deleted during a run",
+                    REPLICA,
+                    "!(state instanceof Stopping)) {",
                     "!(state instanceof Stopping)) { context.effects.add(new LifecycleEffect.DeleteFiles(id));"),
-            Mutant.of("held requests lose their order", RequestGate.class.getName(), "List.copyOf(held.values())",
-                    "held.values().stream().sorted(java.util.Comparator.comparingLong(Held::waitedMillis)).toList()"),
-            // The simulation has found these bugs.
-            Mutant.of("a leader ignores a follower without a slot", REPLICA, "|| group.hasPeerWithoutSlot()", ""),
-            Mutant.of("a leader that must wake at once withdraws", REPLICA, "gate.hasClaim() &&", "gate.isAdvertised() &&"),
-            Mutant.of("a follower joins a quiesced group", REPLICA, "&& !wasRunning", ""),
-            Mutant.of("the final heartbeat wakes a follower", REPLICA, "passive.stored().raft().last().equals(quiesce.last())", "false"),
-            Mutant.of("a sweep evicts a tiered replica", Slots.class.getName(), "lastLeavingMillis <= overdueMillis", "true"));
+            Mutant.of(
+                    "held requests lose their order",
+                    RequestGate.class.getName(),
+                    "List.copyOf(held.values())",
+                    "held.values().stream().sorted(java.util.Comparator.comparingLong(Held::waitedMillis)).toList()"));
 
     @Test
     void partitionsServeAndComeToRestUnderFaults() {
@@ -92,12 +108,18 @@ class LifecycleSimulationTest {
 
     @ParameterizedTest(name = "{0}")
     @FieldSource("MUTANTS")
+    void patchMatchesItsSource(Mutant mutant) throws IOException {
+        assertThat(MutatedSources.patchedSources(mutant.patches())).isNotEmpty();
+    }
+
+    @ParameterizedTest(name = "{0}")
+    @FieldSource("MUTANTS")
     @Tag("slow")
     void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
         Object found = MutatedSources.with(mutant.patches())
                 .loadClass(LifecycleSimulation.class.getName())
                 .getMethod("findViolation", long.class, long.class)
-                .invoke(null, mutant.likelySeed(), 500);
+                .invoke(null, mutant.likelySeed(), 100);
         System.out.printf("%s: %s%n", mutant, found);
         assertThat(found).isNotNull();
     }

@@ -163,7 +163,8 @@ final class SimulatedNode implements SimulatedBrokers.BrokerProcess, LifecycleCo
     private boolean isDetected(int silent) {
         long nowMillis = cluster.nowMillis();
         return nowMillis
-                >= detectionMillis.computeIfAbsent(silent, any -> nowMillis + cluster.random.nextLong(DETECTION_MILLIS_MAX));
+                >= detectionMillis.computeIfAbsent(
+                        silent, any -> nowMillis + cluster.random.nextLong(DETECTION_MILLIS_MAX));
     }
 
     private void onConnected(SimulatedNode peer) {
@@ -270,9 +271,13 @@ final class SimulatedNode implements SimulatedBrokers.BrokerProcess, LifecycleCo
         cluster.check(runs.put(topic, run) == null, topic, "a replica has two runs");
         cluster.check(conditions.mayStart(), topic, "a replica starts before its shard");
         cluster.check(assigned.contains(topic) && !deleting.contains(topic), topic, "a deleted replica starts");
-        long taken = runs.keySet().stream().filter(it -> it.kind != Assignment.Kind.INTERNAL).count();
+        long taken = runs.keySet().stream()
+                .filter(it -> it.kind != Assignment.Kind.INTERNAL)
+                .count();
         cluster.check(
-                topic.kind == Assignment.Kind.INTERNAL || taken <= conditions.slots(), topic, "a replica starts without a slot");
+                topic.kind == Assignment.Kind.INTERNAL || taken <= conditions.slots(),
+                topic,
+                "a replica starts without a slot");
         run.start(campaign);
     }
 
@@ -287,7 +292,8 @@ final class SimulatedNode implements SimulatedBrokers.BrokerProcess, LifecycleCo
     }
 
     private void sendReports(SimulatedNode peer, ReportBatch batch) {
-        cluster.brokers.transmit(broker, peer.broker, () -> peer.receiveFrom(this, () -> peer.onReports(broker, batch)));
+        cluster.brokers.transmit(
+                broker, peer.broker, () -> peer.receiveFrom(this, () -> peer.onReports(broker, batch)));
     }
 
     /** Like {@link ReportMessage#toBatch}, this drops the reports about replicas that have no address. */

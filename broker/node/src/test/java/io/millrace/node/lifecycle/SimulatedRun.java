@@ -145,7 +145,8 @@ final class SimulatedRun implements MemberOwner {
             fetch(fetch);
         } else {
             member.readEnd();
-            request.replyTo().tell(new PartitionReply.Offsets(request.requestId(), 0, CHECKED_ELSEWHERE, Optional.empty()));
+            request.replyTo()
+                    .tell(new PartitionReply.Offsets(request.requestId(), 0, CHECKED_ELSEWHERE, Optional.empty()));
         }
     }
 
@@ -306,8 +307,10 @@ final class SimulatedRun implements MemberOwner {
 
     private void terminate(Optional<ReplicaSummary> summary) {
         phase = Phase.TERMINATED;
-        mailbox.addAfter(cluster.delayMicros(10_000), () -> node.tell(new LifecycleEvent.Stopped(
-                id, summary.filter(it -> member.storeSummary(it.raft().last(), it.toBytes())))));
+        mailbox.addAfter(
+                cluster.delayMicros(10_000),
+                () -> node.tell(new LifecycleEvent.Stopped(
+                        id, summary.filter(it -> member.storeSummary(it.raft().last(), it.toBytes())))));
     }
 
     // The Raft member
@@ -353,7 +356,8 @@ final class SimulatedRun implements MemberOwner {
     }
 
     private void reportLeader() {
-        Optional<ActorRef<PartitionCommand>> self = serving ? Optional.of(new CallbackRef<>(this::tell)) : Optional.empty();
+        Optional<ActorRef<PartitionCommand>> self =
+                serving ? Optional.of(new CallbackRef<>(this::tell)) : Optional.empty();
         node.tell(new LifecycleEvent.LeaderChanged(new LeaderObserved(id, term, leader, self, List.of())));
     }
 }
