@@ -3,6 +3,7 @@ package io.millrace.node.lifecycle;
 import io.millrace.partition.routing.ReplicaId;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -36,6 +37,9 @@ final class AdmissionQueue {
     /** The replicas that wait only for a slot, each with the time at which it entered. */
     private final Map<ReplicaId, Long> queue = new LinkedHashMap<>();
 
+    /** The suspended joins, each with the time at which it first entered the queue. */
+    private final Map<ReplicaId, Long> suspended = new HashMap<>();
+
     AdmissionQueue() {
         for (StartReason reason : StartReason.values()) {
             Set<ReplicaId> requested = reason == StartReason.OPEN ? new TreeSet<>(NEWEST_FIRST) : new LinkedHashSet<>();
@@ -56,7 +60,26 @@ final class AdmissionQueue {
     }
 
     void requestJoin(ReplicaId id, long nowMillis) {
-        queue.putIfAbsent(id, nowMillis);
+        Long sinceMillis = suspended.remove(id);
+        if (sinceMillis == null || isQueued(id)) {
+            queue.putIfAbsent(id, nowMillis);
+            return;
+        }
+        Map<ReplicaId, Long> later = new LinkedHashMap<>(queue);
+        later.values().removeIf(millis -> millis < sinceMillis);
+        queue.keySet().removeAll(later.keySet());
+        queue.put(id, sinceMillis);
+        queue.putAll(later);
+    }
+
+    /**
+     * Withdraws a join whose initiator has given up. The next request gets the same position, or else a long queue
+     * would make the replica miss every attempt.
+     */
+    void suspendJoin(ReplicaId id) {
+        if (isQueued(id) && !isInitiated(id)) {
+            suspended.put(id, queue.remove(id));
+        }
     }
 
     /** Withdraws a join, because the group no longer needs the replica. */
@@ -97,6 +120,7 @@ final class AdmissionQueue {
 
     /** Forgets a replica whose start has ended, or that is being deleted. */
     void remove(ReplicaId id) {
+        suspended.remove(id);
         queue.remove(id);
         removeRequests(id);
         lanes.forEach(lane -> lane.inProgress().remove(id));

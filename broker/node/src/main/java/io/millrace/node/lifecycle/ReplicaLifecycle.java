@@ -125,8 +125,9 @@ final class ReplicaLifecycle {
                 // group that was already running may be quiesced, and its leader would then never contact this member.
                 join();
             } else if (group.isResting(broker) && !group.has(MemberReport.Kind.ACTIVE)) {
-                // A member that has stopped without a summary will try again, so this one keeps its position for it.
                 context.queue.withdrawJoin(id);
+            } else if (!group.has(MemberReport.Kind.ACTIVE)) {
+                context.queue.suspendJoin(id);
             }
         }
         advance();

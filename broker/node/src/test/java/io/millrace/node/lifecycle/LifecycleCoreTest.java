@@ -323,10 +323,16 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
 
     @Test
     void joinKeepsItsPositionIfTheInitiatorGivesUp() {
+        ReplicaId later = passiveFollowerOfBroker2();
         wake(A);
         wake(B);
         report(2, C, MemberReport.ACTIVE, 0);
         report(2, C, MemberReport.UNKNOWN, 0);
+        pass(5_000);
+        assertThat(states.values()).noneMatch(LifecycleState::isLeaving);
+        report(2, later, MemberReport.ACTIVE, 0);
+        sendFromBroker2(later, finalHeartbeat().asHeartbeat());
+        report(2, C, MemberReport.ACTIVE, 0);
 
         step(new LifecycleEvent.Stopped(A, Optional.empty()));
 

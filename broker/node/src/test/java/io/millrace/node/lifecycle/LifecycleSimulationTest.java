@@ -98,6 +98,7 @@ class LifecycleSimulationTest {
     }
 
     @Test
+    @Tag("slow")
     void sameSeedGivesSameTrace() {
         LifecycleSimulation first = new LifecycleSimulation(FROM);
         LifecycleSimulation second = new LifecycleSimulation(FROM);
