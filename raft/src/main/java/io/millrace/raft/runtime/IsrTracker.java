@@ -8,7 +8,7 @@ import java.util.Optional;
 
 /**
  * A leader's count of the members that keep up closely during one term, for {@code min.insync.replicas} and for
- * balancing. Once per second it raises the index that they must have to the commit index of one second earlier. This is
+ * balancing. Once per second it raises the match index that counts as in sync to the commit index of one second earlier. This is
  * stricter than {@link InSyncSet}, because a commit does not wait for all in-sync replicas as it does in Kafka.
  *
  * <p>A reachable voter that is not in sync is <em>awaited</em> at first, so that writes wait for it instead of failing.

@@ -117,7 +117,9 @@ final class EffectRunner implements LifecycleCore.Probes {
         } else if (effect instanceof LifecycleEffect.Start start) {
             start(start);
         } else if (effect instanceof LifecycleEffect.Check check) {
-            check(check);
+            runOf(check.id()).actor().tell(messageFor(check));
+} else if (effect instanceof LifecycleEffect.Passivate passivate) {
+runOf(passivate.check().id()).actor().tell(new PassivationRequest(messageFor(passivate.check()), passivate.position()));
         } else if (effect instanceof LifecycleEffect.Claim claim) {
             claim(claim);
         } else if (effect instanceof LifecycleEffect.Disclaim disclaim) {
@@ -182,14 +184,9 @@ LOG.info("Reopening {} after its failure: {}", id, failed.cause().problem());
         });
     }
 
-    private void check(LifecycleEffect.Check effect) {
-        var check = new PassivationCheck(services.cleanup().get(), effect.urgent(), effect.absentBrokers());
-        runOf(effect.id())
-                .actor()
-                .tell(effect.stopAt()
-                        .<ReplicaMessage>map(at -> new PassivationRequest(check, at))
-                        .orElse(check));
-    }
+private PassivationCheck messageFor(LifecycleEffect.Check check) {
+return new PassivationCheck(services.cleanup().get(), check.urgent(), check.absentBrokers());
+}
 
     private void sendReports(LifecycleEffect.SendReports send) {
         ActorRef<ReportMessage> peer = peers.get(send.broker());

@@ -101,7 +101,8 @@ final class LifecycleCore {
         if (replica != null) {
             replica.on(event);
         } else if (event instanceof LifecycleEvent.MessageArrived arrived) {
-            new RequestGate(event.id(), context, new GroupReports(event.id().brokerId(), context))
+            // A new gate has no replica, so it rejects the message.
+new RequestGate(event.id(), context, new GroupReports(event.id().brokerId(), context))
                     .onMessage(arrived.message());
         }
     }

@@ -26,9 +26,11 @@ sealed interface LifecycleEffect {
     /** Sends a message to the running replica. */
     record Forward(ReplicaId id, ReplicaMessage message) implements LifecycleEffect {}
 
-    /** Sends a {@code PassivationCheck} to the running replica, or a {@code PassivationRequest} if there is a position. */
-    record Check(ReplicaId id, boolean urgent, Set<Integer> absentBrokers, Optional<LogPosition> stopAt)
-            implements LifecycleEffect {}
+/** Sends a {@code PassivationCheck} to the running replica. */
+record Check(ReplicaId id, boolean urgent, Set<Integer> absentBrokers) implements LifecycleEffect {}
+
+/** Sends a {@code PassivationRequest} to the running replica. */
+record Passivate(Check check, LogPosition position) implements LifecycleEffect {}
 
     record DeleteFiles(ReplicaId id) implements LifecycleEffect {}
 

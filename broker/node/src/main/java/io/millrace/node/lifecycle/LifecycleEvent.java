@@ -51,7 +51,7 @@ sealed interface LifecycleEvent {
 
     record ReportsReceived(int broker, ReportBatch batch) implements LifecycleEvent {}
 
-    /** An event that concerns one replica. It is ignored if that replica has been deleted. */
+    /** An event that concerns one replica. If the broker has no such replica, only a request gets a response. */
     sealed interface ForReplica extends LifecycleEvent {
         ReplicaId id();
     }

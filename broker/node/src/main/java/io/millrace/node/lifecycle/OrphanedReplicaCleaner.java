@@ -85,7 +85,7 @@ public final class OrphanedReplicaCleaner {
         }
     }
 
-    /** Deletes a replica's files or sets them aside, unless it has been assigned again. It must not run. Blocks. */
+    /** Deletes a stopped replica's files or sets them aside, unless it has been assigned again. Blocks. */
     void remove(ReplicaId replica) {
         if (isAssigned(replica)) {
             return;

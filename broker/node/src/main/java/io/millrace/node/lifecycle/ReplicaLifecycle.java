@@ -69,7 +69,7 @@ final class ReplicaLifecycle {
     /** The damage that was found while the replica was passive. */
     private LifecycleEvent.@Nullable DamageFound damage;
 
-    // The backoff of the starts that no client and no peer has asked for. It grows while they do not help.
+    // The backoff of the starts and stops that no client and no peer has asked for. It grows while they do not help.
     private Duration retryDelay = Duration.ZERO;
     private long retryAtMillis;
 
@@ -387,7 +387,7 @@ final class ReplicaLifecycle {
         if (idleLeader != null) {
             boolean urgent = !canAppend()
                     || context.exchange.statusOf(idleLeader.broker()).crowded();
-            if ((urgent || isDue(idleAtMillis())) && isCheckDue(LifecycleContext.POLL_MILLIS)) {
+            if ((urgent || isDue(idleAtMillis())) && isCheckDue(urgent ? LifecycleContext.POLL_MILLIS : CHECK_MILLIS)) {
                 passivate(idleLeader.report().last(), urgent);
             }
         } else if ((startedForCleanup && !hasHadItsTurn()) || (isLeader() && isDue(idleAtMillis()))) {
@@ -396,7 +396,7 @@ final class ReplicaLifecycle {
                     context.nowMillis - idleAtMillis(),
                     Backoff.REPLICA_RESTART.delayMax().toMillis());
             if (isCheckDue(Math.max(CHECK_MILLIS, context.slots.allowsLeaving() ? overdueMillis / 4 : 0))) {
-                context.effects.add(new LifecycleEffect.Check(id, false, group.absentBrokers(), Optional.empty()));
+                context.effects.add(new LifecycleEffect.Check(id, false, group.absentBrokers()));
             }
         }
     }
@@ -407,7 +407,10 @@ final class ReplicaLifecycle {
         } else if (!group.hasRunningPeer() && group.isInEqualMajority(idle.log())) {
             passivate(idle.log().last(), true);
         } else if (isDue(idle.sinceMillis() + PASSIVATION_MILLIS)) {
-            transitionTo(new Running(context.nowMillis));
+// A follower keeps refusing, for example because its compaction fails.
+retryDelay = Backoff.REPLICA_RESTART.after(retryDelay);
+nextCheckMillis = context.nowMillis + retryDelay.toMillis();
+transitionTo(new Running(context.nowMillis));
         } else {
             advanceAt(context.nowMillis + LifecycleContext.POLL_MILLIS);
         }
@@ -419,7 +422,7 @@ final class ReplicaLifecycle {
         } else if (leader.isEmpty() || isDue(draining.deadlineMillis())) {
             stop(Optional.empty());
         } else if (isCheckDue(LifecycleContext.POLL_MILLIS)) {
-            context.effects.add(new LifecycleEffect.Check(id, true, Set.copyOf(group.brokers()), Optional.empty()));
+            context.effects.add(new LifecycleEffect.Check(id, true, Set.copyOf(group.brokers())));
         }
     }
 
@@ -436,7 +439,7 @@ final class ReplicaLifecycle {
             throw new IllegalStateException("Illegal transition of " + id + " from " + state + " to " + next);
         }
         if (needsSlot()) {
-            context.slots.onTransition(this, state, next, context.nowMillis);
+            context.slots.onTransition(this, state, next);
         }
         if (state instanceof Waking || next instanceof Deleting) {
             context.queue.remove(id);
@@ -469,7 +472,7 @@ final class ReplicaLifecycle {
 
     private void passivate(LogPosition position, boolean urgent) {
         transitionTo(new Passivating(state));
-        context.effects.add(new LifecycleEffect.Check(id, urgent, Set.copyOf(group.brokers()), Optional.of(position)));
+        context.effects.add(new LifecycleEffect.Passivate(new LifecycleEffect.Check(id, urgent, Set.copyOf(group.brokers())), position));
     }
 
     private void stop(Optional<ReplicaFailure> failure) {

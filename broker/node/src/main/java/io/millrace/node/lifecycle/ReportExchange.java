@@ -106,7 +106,8 @@ final class ReportExchange {
         Fitness fitness = context.conditions.fitness();
         peers.forEach((broker, peer) -> {
             if (peer.announced != fitness) {
-                peer.announced = Fitness.UNKNOWN; // A response may carry the new value, which then changes back.
+                // Send a request even if the fitness changes back, because a response may carry the temporary value.
+peer.announced = Fitness.UNKNOWN;
             }
             if (peer.round == 0 && (!peer.unsent.isEmpty() || peer.announced != fitness)) {
                 List<ReplicaId> ids =

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * clients see no change of the leader, and no request has to be repeated.
  */
 final class RequestGate {
-    /** A request that has waited this long gets a retriable error. */
+    /** A request that has waited this long gets a retriable error, unless it is a fetch with a longer wait. */
     private static final long HOLD_MILLIS = 10_000;
 
     private static final int OVERHEAD_BYTES = 512;
@@ -154,28 +154,39 @@ final class RequestGate {
 
     /** Returns false if the message must wait. */
     private boolean tryComplete(Held waiting) {
-        if (waiting.message instanceof PartitionCommand.Request request) {
-            return tryComplete(request, waiting);
-        } else if (state instanceof LifecycleState.WithActor) {
-            return forward(waiting);
+        ReplicaMessage message = waiting.message;
+        if (isForwarded(message)) {
+            context.effects.add(new LifecycleEffect.Forward(
+                    id, message instanceof PartitionCommand.Fetch fetch ? fetch.afterWaiting(waiting.waitedMillis()) : message));
+            return true;
+        } else if (message instanceof PartitionCommand.Request request) {
+            Optional<PartitionReply> reply = replyTo(request, waiting);
+            reply.ifPresent(it -> respond(request, it));
+            return reply.isPresent();
         }
         // Only a candidate's request is worth keeping. A starting replica reads its settings anyway.
-        return !(waiting.message instanceof ReplicaMessage.PeerMessage);
+        return !(message instanceof ReplicaMessage.PeerMessage);
     }
 
-    private boolean tryComplete(PartitionCommand.Request request, Held waiting) {
-        if (state.hasDirectPath() || (state instanceof LifecycleState.Waking && !isAdvertised())) {
-            return forward(waiting);
-        } else if (state instanceof LifecycleState.Draining) {
-            return request instanceof PartitionCommand.GetStatus && forward(waiting);
-        } else if (state instanceof LifecycleState.Passivating) {
-            return false;
-        } else if (request instanceof PartitionCommand.GetStatus) {
-            return respond(request, new PartitionReply.Status(request.requestId(), status()));
-        } else if (!isAdvertised() || isEvacuation(request)) {
-            return respond(request, rejection(request));
+    private boolean isForwarded(ReplicaMessage message) {
+        if (!(message instanceof PartitionCommand.Request)) {
+            return state instanceof LifecycleState.WithActor;
         }
-        return tryServeFrom(state.summary().orElseThrow(), request, waiting);
+        return state.hasDirectPath()
+                || (state instanceof LifecycleState.Waking && !isAdvertised())
+                || (state instanceof LifecycleState.Draining && message instanceof PartitionCommand.GetStatus);
+    }
+
+    /** Returns the response to a request that is not forwarded, or empty if it must wait. */
+    private Optional<PartitionReply> replyTo(PartitionCommand.Request request, Held waiting) {
+        if (state instanceof LifecycleState.Draining || state instanceof LifecycleState.Passivating) {
+            return Optional.empty();
+        } else if (request instanceof PartitionCommand.GetStatus) {
+            return Optional.of(new PartitionReply.Status(request.requestId(), status()));
+        } else if (!isAdvertised() || isEvacuation(request)) {
+            return Optional.of(rejection(request));
+        }
+        return serveOrWake(state.summary().orElseThrow(), request, waiting);
     }
 
     /** A passive replica does not wake to leave a broker that is stopped or drained. Another one is advertised instead. */
@@ -185,23 +196,23 @@ final class RequestGate {
                 && transfer.target().isEmpty();
     }
 
-    private boolean tryServeFrom(ReplicaSummary log, PartitionCommand.Request request, Held waiting) {
+    private Optional<PartitionReply> serveOrWake(ReplicaSummary log, PartitionCommand.Request request, Held waiting) {
         long start = log.startOffset();
         long end = log.endOffset();
         long stable = log.lastStableOffset();
         boolean isPassive = state instanceof LifecycleState.Passive;
         if (request instanceof PartitionCommand.Fetch fetch && findsNoRecords(fetch, log)) {
-            return (fetch.minBytes() <= 0 || waiting.waitedMillis() >= fetch.maxWaitMillis())
-                    && respond(
-                            fetch, new PartitionReply.Fetched(fetch.requestId(), LogSlice.EMPTY, start, end, stable));
-        } else if (request instanceof PartitionCommand.GetOffsets get
-                && (get.timestampMillis().isEmpty() || start == end)) {
-            return (!get.mode().linearizable() || (isPassive && group.isConfirmedAfter(log.raft(), waiting.round)))
-                    && respond(get, new PartitionReply.Offsets(get.requestId(), start, end, stable, Optional.empty()));
+            if (fetch.minBytes() <= 0 || waiting.waitedMillis() >= fetch.maxWaitMillis()) {
+                return Optional.of(new PartitionReply.Fetched(fetch.requestId(), LogSlice.EMPTY, start, end, stable));
+            }
+        } else if (request instanceof PartitionCommand.GetOffsets get && (get.timestampMillis().isEmpty() || start == end)) {
+            if (!get.mode().linearizable() || (isPassive && group.isConfirmedAfter(log.raft(), waiting.round))) {
+                return Optional.of(new PartitionReply.Offsets(get.requestId(), start, end, stable, Optional.empty()));
+            }
         } else if (isPassive) {
             context.queue.request(id, StartReason.CLIENT);
         }
-        return false;
+        return Optional.empty();
     }
 
     private static boolean findsNoRecords(PartitionCommand.Fetch fetch, ReplicaSummary log) {
@@ -231,15 +242,9 @@ final class RequestGate {
         return new PartitionReply.ReplicaFailed(request.requestId(), failure.problem());
     }
 
-    private boolean forward(Held waiting) {
-        ReplicaMessage message = waiting.message instanceof PartitionCommand.Fetch fetch
-                ? fetch.afterWaiting(waiting.waitedMillis())
-                : waiting.message;
-        return context.effects.add(new LifecycleEffect.Forward(id, message));
-    }
 
-    private boolean respond(PartitionCommand.Request request, PartitionReply reply) {
-        return context.effects.add(new LifecycleEffect.Respond(request, reply));
+
+    private void respond(PartitionCommand.Request request, PartitionReply reply) { context.effects.add(new LifecycleEffect.Respond(request, reply));
     }
 
     // Holding

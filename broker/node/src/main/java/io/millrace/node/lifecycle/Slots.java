@@ -13,7 +13,7 @@ import java.util.TreeSet;
  * <p>For each queued replica that finds no free slot, the least recently used one is evicted. Every replica first gets
  * one turn, so that its start is not wasted. The clients of a replica that is still in use would notice its eviction. It
  * is therefore evicted only for a replica that has waited for two turns. A replica that cannot passivate would lose its
- * leadership, so it is evicted only if no other one has given up its slot in that time.
+ * leadership, so it is evicted only if such replicas take more than half of the slots.
  */
 final class Slots {
     /** The shortest time for which a replica runs. A replica is in use if it was used within this time. */
@@ -34,8 +34,7 @@ final class Slots {
     private int taken;
     private int leaving;
 
-    /** When a replica that can passivate last began to leave, or took a step in that. */
-    private long lastLeavingMillis = Long.MIN_VALUE;
+    
 
     int taken() {
         return taken;
@@ -46,10 +45,7 @@ final class Slots {
         return leaving < LEAVING_MAX;
     }
 
-    void onTransition(ReplicaLifecycle replica, LifecycleState from, LifecycleState to, long nowMillis) {
-        if (to.isLeaving() && replica.mayPassivate()) {
-            lastLeavingMillis = nowMillis;
-        }
+    void onTransition(ReplicaLifecycle replica, LifecycleState from, LifecycleState to) {
         taken += (to.takesSlot() ? 1 : 0) - (from.takesSlot() ? 1 : 0);
         leaving += (to.isLeaving() ? 1 : 0) - (from.isLeaving() ? 1 : 0);
         Optional.ofNullable(uses.remove(replica)).ifPresent(byUse::remove);
@@ -69,11 +65,12 @@ final class Slots {
             return Optional.empty();
         }
         long overdueMillis = nowMillis - PATIENCE_MILLIS;
-        return leastRecentlyUsed(nowMillis - TURN_MILLIS)
+        // A replica that cannot passivate is the least recently used one only if all running replicas are like it.
+return leastRecentlyUsed(nowMillis - TURN_MILLIS)
                 .or(() -> isShort(limit, queue.countQueuedSince(overdueMillis))
                         ? leastRecentlyUsed(Long.MAX_VALUE)
                                 .filter(ReplicaLifecycle::hasHadItsTurn)
-                                .filter(replica -> replica.mayPassivate() || lastLeavingMillis <= overdueMillis)
+                                .filter(replica -> replica.mayPassivate() || byUse.size() > limit / 2)
                         : Optional.empty());
     }
 

@@ -4,7 +4,7 @@ package io.millrace.node.lifecycle;
 enum StartReason {
     /** A client waits for the partition. */
     CLIENT(128),
-    /** The replica has no usable summary, and has not run since the broker started or since it was assigned. */
+    /** The replica has no usable summary after the broker's start, a new assignment or a failure. */
     OPEN(64),
     /** Retention, compaction or a repair is due. */
     MAINTENANCE(16);

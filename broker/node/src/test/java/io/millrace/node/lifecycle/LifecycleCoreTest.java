@@ -351,7 +351,7 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
     }
 
     @Test
-    void tieredReplicaIsNotEvictedWhileAnotherSlotChangesHands() {
+    void tieredReplicaIsNotEvictedFromItsHalfOfTheSlots() {
         ReplicaId follower = passiveFollowerOfBroker2();
         wake(A);
         wake(B);

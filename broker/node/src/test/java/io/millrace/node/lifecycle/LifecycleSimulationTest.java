@@ -1,5 +1,6 @@
 package io.millrace.node.lifecycle;
 
+import io.millrace.testing.Rotation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.raft.sim.mutation.Mutant;
@@ -79,8 +80,10 @@ class LifecycleSimulationTest {
                     "List.copyOf(held.values())",
                     "held.values().stream().sorted(java.util.Comparator.comparingLong(Held::waitedMillis)).toList()"));
 
-    @Test
-    void partitionsServeAndComeToRestUnderFaults() {
+    static final List<Mutant> ROTATED_MUTANTS = Rotation.CURRENT.select(MUTANTS);
+
+@Test
+void partitionsServeAndComeToRestUnderFaults() {
         Set<String> missing = new TreeSet<>();
         LifecycleState.TRANSITIONS.forEach(
                 (from, successors) -> successors.forEach(to -> missing.add(LifecycleSimulation.nameOf(from, to))));
@@ -114,8 +117,9 @@ class LifecycleSimulationTest {
     }
 
     @ParameterizedTest(name = "{0}")
-    @FieldSource("MUTANTS")
-    @Tag("slow")
+    @FieldSource("ROTATED_MUTANTS")
+@Tag("soak")
+@Tag("rotated")
     void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
         Object found = MutatedSources.with(mutant.patches())
                 .loadClass(LifecycleSimulation.class.getName())

@@ -219,6 +219,8 @@ final class SimulatedNode implements SimulatedBrokers.BrokerProcess, LifecycleCo
             runOf(forward.id()).tell(forward.message());
         } else if (effect instanceof LifecycleEffect.Check check) {
             runOf(check.id()).check(check);
+} else if (effect instanceof LifecycleEffect.Passivate passivate) {
+runOf(passivate.check().id()).passivate(passivate);
         } else if (effect instanceof LifecycleEffect.Respond respond) {
             respond.request().replyTo().tell(respond.reply());
         } else if (effect instanceof LifecycleEffect.SendReports send) {

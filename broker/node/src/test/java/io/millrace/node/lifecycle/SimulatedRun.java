@@ -196,9 +196,7 @@ final class SimulatedRun implements MemberOwner {
 
     void check(LifecycleEffect.Check check) {
         mailbox.add(() -> {
-            if (check.stopAt().isPresent()) {
-                onPassivationRequest(check, check.stopAt().orElseThrow());
-            } else if (isIdle(check)) {
+            if (isIdle(check)) {
                 member.tell(new RaftCommand.CheckIdle(
                         member.commitIndex(),
                         check.absentBrokers(),
@@ -208,7 +206,11 @@ final class SimulatedRun implements MemberOwner {
         });
     }
 
-    private void onPassivationRequest(LifecycleEffect.Check check, LogPosition position) {
+    void passivate(LifecycleEffect.Passivate request) {
+mailbox.add(() -> onPassivationRequest(request.check(), request.position()));
+}
+
+private void onPassivationRequest(LifecycleEffect.Check check, LogPosition position) {
         if (!isIdle(check) || position.index() != member.commitIndex()) {
             refuse();
             return;

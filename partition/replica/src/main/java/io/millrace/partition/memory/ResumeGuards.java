@@ -5,7 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * The guards of a broker's stopped replicas that still expect a retry. A leader can passivate between its rejection of
+ * A cache of the producer batches that stopped replicas have rejected once (see {@link ResumeGuard}). A leader can passivate between its rejection of
  * a batch and the retry. With a new guard for each run, it could reject every attempt as the first one. Thread-safe.
  */
 public final class ResumeGuards {

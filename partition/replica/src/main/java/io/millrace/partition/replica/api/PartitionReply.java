@@ -138,7 +138,7 @@ public sealed interface PartitionReply {
     /** The offset is outside the valid range from {@code earliest} to {@code latest}, inclusive. */
     record OffsetOutOfRange(long requestId, long earliest, long latest) implements PartitionReply {}
 
-    /** The request was not executed, because more than {@code limitBytes} are already queued. Retry later. */
+    /** The request was not executed, because more than {@code limitBytes} are queued, or 0 for another limit. Retry later. */
     record Overloaded(long requestId, long limitBytes) implements PartitionReply {}
 
     /**
