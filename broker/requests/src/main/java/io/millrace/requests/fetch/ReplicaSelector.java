@@ -28,7 +28,8 @@ public record ReplicaSelector(TopicLookup topics, LeaderHints leaders, BooleanSu
 
     /**
      * Selects a replica. The leader accepts an older epoch, because each wake-up raises it, and readers see only
-     * committed records. A follower does not, or the clients of a deposed leader would never look for its successor.
+     * committed records. A follower does so only for the clients in its rack, or those of a deposed leader would never
+     * look for its successor.
      *
      * @param rack present if the client can read from followers; the empty string if it has no rack
      * @throws io.millrace.node.error.ApiException NO_LEADER if this broker must not serve the client
@@ -38,7 +39,6 @@ public record ReplicaSelector(TopicLookup topics, LeaderHints leaders, BooleanSu
         PartitionTarget target = topics.partition(topic, source.partition());
         Leader leader = leaders.advertisedLeader(target.key()).orElse(null);
         if (leader != null && source.expectedEpoch() <= leader.term()) {
-            boolean knowsLeader = source.expectedEpoch() < 0 || source.expectedEpoch() == leader.term();
             IntPredicate isInSync = broker -> leader.inSync().contains(broker)
                     && topic.replicas(target.partition()).contains(broker);
             if (leader.broker().equals(OptionalInt.of(leaders.broker()))) {
@@ -52,13 +52,19 @@ public record ReplicaSelector(TopicLookup topics, LeaderHints leaders, BooleanSu
                                 isInSync.and(broker ->
                                         leaders.endpoint(broker, caller).isPresent()),
                                 rack.orElse("")));
-            } else if (knowsLeader && rack.isPresent() && isInSync.test(leaders.broker())) {
+            } else if (rack.isPresent()
+                    && followerAccepts(source.expectedEpoch(), leader, rack.get())
+                    && isInSync.test(leaders.broker())) {
                 return new Selection(target, leader.broker(), (int) leader.term(), OptionalInt.empty());
             }
         }
         throw new PartitionError.NoLeader(
                         target.topic(), target.partition(), leaders.remoteLeader(target, caller), Optional.empty())
                 .asException();
+    }
+
+    private boolean followerAccepts(int epoch, Leader leader, String rack) {
+        return epoch < 0 || epoch == leader.term() || (redirects.getAsBoolean() && isInRack(leaders.broker(), rack));
     }
 
     private OptionalInt preferred(TopicMetadata topic, int partition, IntPredicate isInSync, String rack) {

@@ -253,6 +253,22 @@ class KafkaLeaderChangeTest {
     }
 
     @Test
+    void followerAcceptsAnOlderEpochOnlyFromItsOwnRack() throws Exception {
+        String topic = createTopic(BROKERS.get(0), 1, 3, Map.of());
+        MetadataResponsePartition before = awaitLeader(topic, 0);
+        int leaderId = transfer(topic, before).leaderId();
+        int followerId = leaderId % 3 + 1;
+        FetchRequestData stale = fetch(topic, at(0, 0).setCurrentLeaderEpoch(before.leaderEpoch()))
+                .setMaxWaitMs(0);
+        try (KafkaTestClient follower = connect(followerId)) {
+            assertThat(read(follower, stale.setRackId("rack-" + followerId), 11).errorCode())
+                    .isZero();
+            assertThat(read(follower, stale.setRackId("rack-" + leaderId), 11).errorCode())
+                    .isEqualTo(Errors.FENCED_LEADER_EPOCH.code());
+        }
+    }
+
+    @Test
     void consumerReadsFromItsRackUntilTheFollowerFallsBehind() throws Exception {
         String idle = createTopic(BROKERS.get(0), 6, 3, Map.of());
         try (KafkaTestClient client = connect(1)) {
