@@ -24,7 +24,7 @@ record Assignment(
         ORDINARY,
         /** Its leader uploads and deletes objects even if nothing is written, so it always counts as in use. */
         TIERED,
-        /** It is being reassigned, and counts as in use until that is complete. */
+        /** It is being reassigned, and is in use while a new member is catching up. */
         MOVING,
         /** Its coordinator needs it at all times. Such replicas are few, so they take no slot. */
         INTERNAL

@@ -540,16 +540,16 @@ final class ReplicaLifecycle {
                 || (log.endOffset() > log.startOffset() && log.cleanupSettings() != assignment.cleanupSettings());
     }
 
-    /** Returns the last use of a running replica. One that cannot passivate counts as used later than all others. */
+    /** Returns the last use of a running replica. A tiered one counts as used later than all others. */
     long lastUseMillis() {
-        if (!assignment.mayPassivate()) {
+        if (isTiered()) {
             return context.nowMillis + 1;
         }
         return Math.max(((Running) state).sinceMillis(), Math.min(context.probes.lastUseMillis(id), context.nowMillis));
     }
 
-    boolean mayPassivate() {
-        return assignment.mayPassivate();
+    boolean isTiered() {
+        return assignment.kind() == Assignment.Kind.TIERED;
     }
 
     boolean hasHadItsTurn() {

@@ -12,7 +12,7 @@ import java.util.TreeSet;
  *
  * <p>For each queued replica that finds no free slot, the least recently used one is evicted. Every replica first gets
  * one turn, so that its start is not wasted. The clients of a replica that is still in use would notice its eviction. It
- * is therefore evicted only for a replica that has waited for two turns. A replica that cannot passivate would lose its
+ * is therefore evicted only for a replica that has waited for two turns. A tiered replica would lose its
  * leadership, so it is evicted only if no other one has given up its slot in that time.
  */
 final class Slots {
@@ -34,7 +34,7 @@ final class Slots {
     private int taken;
     private int leaving;
 
-    /** When a replica that can passivate last began to leave, or took a step in that. */
+    /** When a replica that is not tiered last began to leave, or took a step in that. */
     private long lastLeavingMillis = Long.MIN_VALUE;
 
     int taken() {
@@ -47,7 +47,7 @@ final class Slots {
     }
 
     void onTransition(ReplicaLifecycle replica, LifecycleState from, LifecycleState to, long nowMillis) {
-        if (to.isLeaving() && replica.mayPassivate()) {
+        if (to.isLeaving() && !replica.isTiered()) {
             lastLeavingMillis = nowMillis;
         }
         taken += (to.takesSlot() ? 1 : 0) - (from.takesSlot() ? 1 : 0);
@@ -73,7 +73,7 @@ final class Slots {
                 .or(() -> isShort(limit, queue.countQueuedSince(overdueMillis))
                         ? leastRecentlyUsed(Long.MAX_VALUE)
                                 .filter(ReplicaLifecycle::hasHadItsTurn)
-                                .filter(replica -> replica.mayPassivate() || lastLeavingMillis <= overdueMillis)
+                                .filter(replica -> !replica.isTiered() || lastLeavingMillis <= overdueMillis)
                         : Optional.empty());
     }
 

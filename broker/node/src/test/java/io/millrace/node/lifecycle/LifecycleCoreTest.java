@@ -197,6 +197,20 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
     }
 
     @Test
+    void reassignmentWithoutProgressGivesUpItsSlotBeforeAReplicaThatWasUsedLater() {
+        wake(A);
+        assign(A, Assignment.Kind.MOVING, Optional.empty());
+        pass(100);
+        wake(B);
+        pass(5_000);
+
+        send(C, write(1));
+
+        assertThat(states.get(A)).isInstanceOf(LifecycleState.Draining.class);
+        assertThat(states.get(B)).isInstanceOf(LifecycleState.Running.class);
+    }
+
+    @Test
     void filesAreDeletedOnlyAfterThePassivatingReplicaHasStopped() {
         evictB();
         step(new LifecycleEvent.FoundIdle(B, LOG));
