@@ -118,10 +118,10 @@ public sealed interface RaftCommand {
      * Asks whether the member's log is committed and durable, and ends at {@code index}. A leader must also have
      * replicated all of it.
      *
-     * @param absentBrokers the brokers to which a leader need not have replicated it
+     * @param brokersAllowedToLag the brokers to which a leader need not have replicated it
      * @param stop whether an idle member also stops. A leader then does not resign, which would wake its followers.
      * @param result runs on the member's thread
      */
-    record CheckIdle(long index, Set<Integer> absentBrokers, boolean stop, Consumer<Optional<IdleState>> result)
+    record CheckIdle(long index, Set<Integer> brokersAllowedToLag, boolean stop, Consumer<Optional<IdleState>> result)
             implements RaftCommand {}
 }

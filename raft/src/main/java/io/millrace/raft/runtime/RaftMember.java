@@ -312,7 +312,7 @@ final class RaftMember {
             get.replyTo().tell(core.status());
             return none();
         } else if (command instanceof RaftCommand.CheckIdle check) {
-            Optional<IdleState> idle = idleState(check.absentBrokers())
+            Optional<IdleState> idle = idleState(check.brokersAllowedToLag())
                     .filter(state -> state.last().index() == check.index());
             passivated = check.stop() && idle.isPresent();
             check.result().accept(idle);
@@ -321,7 +321,7 @@ final class RaftMember {
         return Done.UNHANDLED;
     }
 
-    private Optional<IdleState> idleState(Set<Integer> absentBrokers) {
+    private Optional<IdleState> idleState(Set<Integer> brokersAllowedToLag) {
         RaftStatus status = core.status();
         LogPosition last = status.lastPosition();
         Membership membership = core.membership();
@@ -331,7 +331,7 @@ final class RaftMember {
                 && last.term() == core.term();
         boolean isReplicated = status.peers().entrySet().stream()
                 .allMatch(peer -> peer.getValue().matchIndex() == last.index()
-                        || absentBrokers.contains(peer.getKey().value()));
+                        || brokersAllowedToLag.contains(peer.getKey().value()));
         boolean needsRepair =
                 corrupted || !core.isRecovered() || !membership.learners().isEmpty();
         if (!isSettled

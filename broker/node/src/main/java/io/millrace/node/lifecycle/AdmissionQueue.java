@@ -136,7 +136,7 @@ final class AdmissionQueue {
     }
 
     /** Returns how many replicas have been in the queue since this time or longer. */
-    int countQueuedSince(long millis) {
+    int countQueuedAtOrBefore(long millis) {
         return (int) queue.values().stream().takeWhile(since -> since <= millis).count();
     }
 

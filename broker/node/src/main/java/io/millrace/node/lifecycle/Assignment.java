@@ -24,8 +24,8 @@ record Assignment(
         ORDINARY,
         /** Its leader uploads and deletes objects even if nothing is written, so it always counts as in use. */
         TIERED,
-        /** It is being reassigned, and counts as in use until that is complete. */
-        MOVING,
+        /** It is being reassigned, and is in use while a new member is catching up. */
+        REASSIGNING,
         /** Its coordinator needs it at all times. Such replicas are few, so they take no slot. */
         INTERNAL
     }

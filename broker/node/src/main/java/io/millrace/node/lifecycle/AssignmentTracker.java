@@ -157,7 +157,7 @@ final class AssignmentTracker {
         if (topic.hasInternalName()) {
             kind = Assignment.Kind.INTERNAL;
         } else if (topic.target(partition).isPresent()) {
-            kind = Assignment.Kind.MOVING;
+            kind = Assignment.Kind.REASSIGNING;
         }
         return new Assignment(
                 kind,

@@ -1,7 +1,5 @@
 package io.millrace.node.lifecycle;
 
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
@@ -30,12 +28,14 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.Executor;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The part of the {@link ReplicaManager} that performs the effects of the lifecycle. It takes no decision. */
 final class EffectRunner implements LifecycleCore.Probes {
     private static final Logger LOG = LoggerFactory.getLogger(EffectRunner.class);
 
-/** Runs blocking tasks one at a time, so that thousands of deletions do not take all threads from the logs. */
+    /** Runs blocking tasks one at a time, so that thousands of deletions do not take all threads from the logs. */
     final Executor fileTasks;
 
     /** The connected brokers. */
@@ -118,8 +118,10 @@ final class EffectRunner implements LifecycleCore.Probes {
             start(start);
         } else if (effect instanceof LifecycleEffect.Check check) {
             runOf(check.id()).actor().tell(messageFor(check));
-} else if (effect instanceof LifecycleEffect.Passivate passivate) {
-runOf(passivate.check().id()).actor().tell(new PassivationRequest(messageFor(passivate.check()), passivate.position()));
+        } else if (effect instanceof LifecycleEffect.Passivate passivate) {
+            runOf(passivate.check().id())
+                    .actor()
+                    .tell(new PassivationRequest(messageFor(passivate.check()), passivate.position()));
         } else if (effect instanceof LifecycleEffect.Claim claim) {
             claim(claim);
         } else if (effect instanceof LifecycleEffect.Disclaim disclaim) {
@@ -155,8 +157,8 @@ runOf(passivate.check().id()).actor().tell(new PassivationRequest(messageFor(pas
             registry.addresses.put(id.groupKey(), address);
         } else if (before instanceof LifecycleState.Passive) {
             registry.wakeUps.increment();
-} else if (before instanceof LifecycleState.Failed failed) {
-LOG.info("Reopening {} after its failure: {}", id, failed.cause().problem());
+        } else if (before instanceof LifecycleState.Failed failed) {
+            LOG.info("Reopening {} after its failure: {}", id, failed.cause().problem());
         } else if (before instanceof LifecycleState.Running && state instanceof LifecycleState.Draining) {
             registry.evictions.increment();
         }
@@ -166,6 +168,11 @@ LOG.info("Reopening {} after its failure: {}", id, failed.cause().problem());
         ReplicaId id = start.id();
         ReplicaRun run = new ReplicaRun(addressOf(id), start.campaign(), manager, resources.monotonicMillis());
         runs.put(id, run);
+        if (publishedSummaries.containsKey(id)) {
+            resources
+                    .electionLimiter()
+                    .prioritize(id.groupKey()); // It holds the partition's requests until it is elected.
+        }
         Behavior<ReplicaMessage> replica =
                 registry.host.behavior(id, assignments.topicOf(id).orElseThrow(), run);
         registry.sharding.start(id, run.entity(replica));
@@ -184,9 +191,9 @@ LOG.info("Reopening {} after its failure: {}", id, failed.cause().problem());
         });
     }
 
-private PassivationCheck messageFor(LifecycleEffect.Check check) {
-return new PassivationCheck(services.cleanup().get(), check.urgent(), check.absentBrokers());
-}
+    private PassivationCheck messageFor(LifecycleEffect.Check check) {
+        return new PassivationCheck(services.cleanup().get(), check.urgent(), check.brokersAllowedToLag());
+    }
 
     private void sendReports(LifecycleEffect.SendReports send) {
         ActorRef<ReportMessage> peer = peers.get(send.broker());

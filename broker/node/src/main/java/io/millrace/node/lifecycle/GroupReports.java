@@ -109,7 +109,7 @@ final class GroupReports {
     }
 
     /** Returns the brokers whose members cannot catch up now, so that an idle leader need not wait for them. */
-    Set<Integer> absentBrokers() {
+    Set<Integer> brokersAllowedToLag() {
         return brokers.stream()
                 .filter(broker ->
                         peerOn(broker).is(MemberReport.Kind.UNKNOWN) || fitnessOf(broker) == Fitness.CANNOT_APPEND)
@@ -149,7 +149,7 @@ final class GroupReports {
      * Returns whether this member must wake the group because the logs differ. Of equal members, only one does. If a
      * member is advertised, only that one does, because it might otherwise get its slot too late to be elected.
      */
-    boolean needsRepair(IdleState log) {
+    boolean mustWakeForCatchUp(IdleState log) {
         return !hasRunningPeer()
                 && hasUnequalPeer(log)
                 && isFirstOfEquals(log)

@@ -102,7 +102,7 @@ final class LifecycleCore {
             replica.on(event);
         } else if (event instanceof LifecycleEvent.MessageArrived arrived) {
             // A new gate has no replica, so it rejects the message.
-new RequestGate(event.id(), context, new GroupReports(event.id().brokerId(), context))
+            new RequestGate(event.id(), context, new GroupReports(event.id().brokerId(), context))
                     .onMessage(arrived.message());
         }
     }

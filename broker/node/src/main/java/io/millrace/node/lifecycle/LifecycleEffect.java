@@ -8,7 +8,6 @@ import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.model.LogPosition;
 import java.util.List;
-import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 
@@ -26,11 +25,11 @@ sealed interface LifecycleEffect {
     /** Sends a message to the running replica. */
     record Forward(ReplicaId id, ReplicaMessage message) implements LifecycleEffect {}
 
-/** Sends a {@code PassivationCheck} to the running replica. */
-record Check(ReplicaId id, boolean urgent, Set<Integer> absentBrokers) implements LifecycleEffect {}
+    /** Sends a {@code PassivationCheck} to the running replica. */
+    record Check(ReplicaId id, boolean urgent, Set<Integer> brokersAllowedToLag) implements LifecycleEffect {}
 
-/** Sends a {@code PassivationRequest} to the running replica. */
-record Passivate(Check check, LogPosition position) implements LifecycleEffect {}
+    /** Sends a {@code PassivationRequest} to the running replica. */
+    record Passivate(Check check, LogPosition position) implements LifecycleEffect {}
 
     record DeleteFiles(ReplicaId id) implements LifecycleEffect {}
 

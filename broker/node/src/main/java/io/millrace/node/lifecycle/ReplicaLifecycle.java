@@ -77,7 +77,7 @@ final class ReplicaLifecycle {
     private OptionalInt leader = OptionalInt.empty();
     private long turnStartMillis;
     private long nextCheckMillis;
-    private boolean startedForCleanup;
+    private boolean checksCleanupAtStart;
 
     ReplicaLifecycle(ReplicaId id, LifecycleContext context) {
         this.id = id;
@@ -173,7 +173,7 @@ final class ReplicaLifecycle {
         }
         // A client has found no leader. A passive replica does not wake for that if it only waits for reports.
         boolean isNeeded = state instanceof Passive passive
-                ? group.needsRepair(passive.stored().raft())
+                ? group.mustWakeForCatchUp(passive.stored().raft())
                         && !group.isInEqualMajority(passive.stored().raft())
                 : state instanceof Closed;
         if (isNeeded && canElect() && needsSlot()) {
@@ -187,13 +187,23 @@ final class ReplicaLifecycle {
                 && state instanceof Passive passive
                 && passive.stored().raft().last().equals(quiesce.last())) {
             context.queue.withdrawJoin(id); // The leader needs nothing from this member, and will not contact it again.
-        } else if (!group.isResting(message.from().value())) {
+        } else if (!group.isResting(message.from().value()) && !returnsAsMaintenance()) {
             join();
         }
         // Raft repeats all messages, but a candidate would first wait for a timeout.
         if (message instanceof Message.PreVoteRequest) {
             gate.onMessage(new ReplicaMessage.PeerMessage(message));
         }
+    }
+
+    /**
+     * The group of a replica that was evicted without a summary usually keeps running. If its messages started the
+     * replica again, groups that cannot passivate would evict each other without any pacing. A member that a reassignment
+     * is still adding gets no reports, and so depends on those messages.
+     */
+    private boolean returnsAsMaintenance() {
+        return state.equals(new Closed(StartReason.MAINTENANCE))
+                && group.brokers().contains(id.brokerId());
     }
 
     private void onStarted() {
@@ -283,7 +293,7 @@ final class ReplicaLifecycle {
         leader = OptionalInt.empty();
         turnStartMillis = context.nowMillis;
         nextCheckMillis = context.nowMillis;
-        startedForCleanup = isCleanupDue() || !canAppend();
+        checksCleanupAtStart = isCleanupDue() || !canAppend();
         transitionTo(new Starting(state.summary()));
         gate.update(state);
         context.effects.add(new LifecycleEffect.Start(id, firstCampaign()));
@@ -355,7 +365,7 @@ final class ReplicaLifecycle {
         if (!assignment.allows(log) && canElect()) {
             context.queue.request(id, StartReason.OPEN);
         }
-        boolean hasWork = isCleanupDue() || group.needsRepair(log);
+        boolean hasWork = isCleanupDue() || group.mustWakeForCatchUp(log);
         requestMaintenanceIf(damage != null || (hasWork && canElect()));
         if (!hasWork && !group.hasUnequalPeer(log)) {
             retryDelay = Duration.ZERO;
@@ -370,13 +380,13 @@ final class ReplicaLifecycle {
             }
         } else if (reason == StartReason.MAINTENANCE) {
             requestMaintenanceIf(canElect() && (canAppend() || !group.hasEqualMajorityOfPeers()));
-        } else if (isDue(retryAtMillis)) {
+        } else if (isDueOrSchedule(retryAtMillis)) {
             context.queue.request(id, reason);
         }
     }
 
     private void whenWaking(Waking waking) {
-        if (!canElect() || isDue(waking.deadlineMillis())) {
+        if (!canElect() || isDueOrSchedule(waking.deadlineMillis())) {
             gate.withdrawClaim();
             beginTurn();
         }
@@ -387,16 +397,17 @@ final class ReplicaLifecycle {
         if (idleLeader != null) {
             boolean urgent = !canAppend()
                     || context.exchange.statusOf(idleLeader.broker()).crowded();
-            if ((urgent || isDue(idleAtMillis())) && isCheckDue(urgent ? LifecycleContext.POLL_MILLIS : CHECK_MILLIS)) {
+            if ((urgent || isDueOrSchedule(idleAtMillis()))
+                    && isCheckDue(urgent ? LifecycleContext.POLL_MILLIS : CHECK_MILLIS)) {
                 passivate(idleLeader.report().last(), urgent);
             }
-        } else if ((startedForCleanup && !hasHadItsTurn()) || (isLeader() && isDue(idleAtMillis()))) {
+        } else if ((checksCleanupAtStart && !hasHadItsTurn()) || (isLeader() && isDueOrSchedule(idleAtMillis()))) {
             // Each check starts the next step of a cleanup. The checks become rarer while the replica fails them.
             long overdueMillis = Math.min(
                     context.nowMillis - idleAtMillis(),
                     Backoff.REPLICA_RESTART.delayMax().toMillis());
             if (isCheckDue(Math.max(CHECK_MILLIS, context.slots.allowsLeaving() ? overdueMillis / 4 : 0))) {
-                context.effects.add(new LifecycleEffect.Check(id, false, group.absentBrokers()));
+                context.effects.add(new LifecycleEffect.Check(id, false, group.brokersAllowedToLag()));
             }
         }
     }
@@ -406,11 +417,11 @@ final class ReplicaLifecycle {
             transitionTo(new Running(context.nowMillis));
         } else if (!group.hasRunningPeer() && group.isInEqualMajority(idle.log())) {
             passivate(idle.log().last(), true);
-        } else if (isDue(idle.sinceMillis() + PASSIVATION_MILLIS)) {
-// A follower keeps refusing, for example because its compaction fails.
-retryDelay = Backoff.REPLICA_RESTART.after(retryDelay);
-nextCheckMillis = context.nowMillis + retryDelay.toMillis();
-transitionTo(new Running(context.nowMillis));
+        } else if (isDueOrSchedule(idle.sinceMillis() + PASSIVATION_MILLIS)) {
+            // A follower keeps refusing, for example because its compaction fails.
+            retryDelay = Backoff.REPLICA_RESTART.after(retryDelay);
+            nextCheckMillis = context.nowMillis + retryDelay.toMillis();
+            transitionTo(new Running(context.nowMillis));
         } else {
             advanceAt(context.nowMillis + LifecycleContext.POLL_MILLIS);
         }
@@ -419,7 +430,7 @@ transitionTo(new Running(context.nowMillis));
     private void whenDraining(Draining draining) {
         if (draining.log().isPresent() && !(isLeader() && group.hasRunningPeer())) {
             passivate(draining.log().get().last(), true);
-        } else if (leader.isEmpty() || isDue(draining.deadlineMillis())) {
+        } else if (leader.isEmpty() || isDueOrSchedule(draining.deadlineMillis())) {
             stop(Optional.empty());
         } else if (isCheckDue(LifecycleContext.POLL_MILLIS)) {
             context.effects.add(new LifecycleEffect.Check(id, true, Set.copyOf(group.brokers())));
@@ -427,7 +438,9 @@ transitionTo(new Running(context.nowMillis));
     }
 
     private void whenFailed(ReplicaFailure failure) {
-        if (failure.kind() != ReplicaFailure.Kind.PERMANENT && context.conditions.diskWorks() && isDue(retryAtMillis)) {
+        if (failure.kind() != ReplicaFailure.Kind.PERMANENT
+                && context.conditions.diskWorks()
+                && isDueOrSchedule(retryAtMillis)) {
             transitionTo(new Closed(StartReason.OPEN));
         }
     }
@@ -458,7 +471,7 @@ transitionTo(new Running(context.nowMillis));
     }
 
     private void requestMaintenanceIf(boolean isNeeded) {
-        if (isNeeded && isDue(retryAtMillis)) {
+        if (isNeeded && isDueOrSchedule(retryAtMillis)) {
             context.queue.request(id, StartReason.MAINTENANCE);
         } else {
             context.queue.withdraw(id, StartReason.MAINTENANCE);
@@ -472,7 +485,8 @@ transitionTo(new Running(context.nowMillis));
 
     private void passivate(LogPosition position, boolean urgent) {
         transitionTo(new Passivating(state));
-        context.effects.add(new LifecycleEffect.Passivate(new LifecycleEffect.Check(id, urgent, Set.copyOf(group.brokers())), position));
+        context.effects.add(new LifecycleEffect.Passivate(
+                new LifecycleEffect.Check(id, urgent, Set.copyOf(group.brokers())), position));
     }
 
     private void stop(Optional<ReplicaFailure> failure) {
@@ -486,14 +500,14 @@ transitionTo(new Running(context.nowMillis));
     }
 
     /** Returns whether the time has come. If it has not, the replica advances again at that time. */
-    private boolean isDue(long millis) {
+    private boolean isDueOrSchedule(long millis) {
         if (millis > context.nowMillis) {
             advanceAt(millis);
         }
         return millis <= context.nowMillis;
     }
 
-    /** Like {@link #isDue}, for a check that is repeated with this interval. */
+    /** Like {@link #isDueOrSchedule}, for a check that is repeated with this interval. */
     private boolean isCheckDue(long intervalMillis) {
         boolean isDue = context.nowMillis >= nextCheckMillis;
         nextCheckMillis = isDue ? context.nowMillis + intervalMillis : nextCheckMillis;
@@ -544,16 +558,16 @@ transitionTo(new Running(context.nowMillis));
                 || (log.endOffset() > log.startOffset() && log.cleanupSettings() != assignment.cleanupSettings());
     }
 
-    /** Returns the last use of a running replica. One that cannot passivate counts as used later than all others. */
+    /** Returns the last use of a running replica. A tiered one counts as used later than all others. */
     long lastUseMillis() {
-        if (!assignment.mayPassivate()) {
+        if (isTiered()) {
             return context.nowMillis + 1;
         }
         return Math.max(((Running) state).sinceMillis(), Math.min(context.probes.lastUseMillis(id), context.nowMillis));
     }
 
-    boolean mayPassivate() {
-        return assignment.mayPassivate();
+    boolean isTiered() {
+        return assignment.kind() == Assignment.Kind.TIERED;
     }
 
     boolean hasHadItsTurn() {
@@ -582,7 +596,7 @@ transitionTo(new Running(context.nowMillis));
 
     /** During a reassignment, only the group itself knows its voters. */
     private boolean canElect() {
-        return assignment.kind() == Assignment.Kind.MOVING || group.isMajorityConnected();
+        return assignment.kind() == Assignment.Kind.REASSIGNING || group.isMajorityConnected();
     }
 
     private boolean canAppend() {

@@ -107,7 +107,7 @@ final class ReportExchange {
         peers.forEach((broker, peer) -> {
             if (peer.announced != fitness) {
                 // Send a request even if the fitness changes back, because a response may carry the temporary value.
-peer.announced = Fitness.UNKNOWN;
+                peer.announced = Fitness.UNKNOWN;
             }
             if (peer.round == 0 && (!peer.unsent.isEmpty() || peer.announced != fitness)) {
                 List<ReplicaId> ids =

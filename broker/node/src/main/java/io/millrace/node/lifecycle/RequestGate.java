@@ -157,7 +157,10 @@ final class RequestGate {
         ReplicaMessage message = waiting.message;
         if (isForwarded(message)) {
             context.effects.add(new LifecycleEffect.Forward(
-                    id, message instanceof PartitionCommand.Fetch fetch ? fetch.afterWaiting(waiting.waitedMillis()) : message));
+                    id,
+                    message instanceof PartitionCommand.Fetch fetch
+                            ? fetch.afterWaiting(waiting.waitedMillis())
+                            : message));
             return true;
         } else if (message instanceof PartitionCommand.Request request) {
             Optional<PartitionReply> reply = replyTo(request, waiting);
@@ -205,7 +208,8 @@ final class RequestGate {
             if (fetch.minBytes() <= 0 || waiting.waitedMillis() >= fetch.maxWaitMillis()) {
                 return Optional.of(new PartitionReply.Fetched(fetch.requestId(), LogSlice.EMPTY, start, end, stable));
             }
-        } else if (request instanceof PartitionCommand.GetOffsets get && (get.timestampMillis().isEmpty() || start == end)) {
+        } else if (request instanceof PartitionCommand.GetOffsets get
+                && (get.timestampMillis().isEmpty() || start == end)) {
             if (!get.mode().linearizable() || (isPassive && group.isConfirmedAfter(log.raft(), waiting.round))) {
                 return Optional.of(new PartitionReply.Offsets(get.requestId(), start, end, stable, Optional.empty()));
             }
@@ -242,9 +246,8 @@ final class RequestGate {
         return new PartitionReply.ReplicaFailed(request.requestId(), failure.problem());
     }
 
-
-
-    private void respond(PartitionCommand.Request request, PartitionReply reply) { context.effects.add(new LifecycleEffect.Respond(request, reply));
+    private void respond(PartitionCommand.Request request, PartitionReply reply) {
+        context.effects.add(new LifecycleEffect.Respond(request, reply));
     }
 
     // Holding

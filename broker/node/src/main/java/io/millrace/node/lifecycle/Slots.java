@@ -12,7 +12,7 @@ import java.util.TreeSet;
  *
  * <p>For each queued replica that finds no free slot, the least recently used one is evicted. Every replica first gets
  * one turn, so that its start is not wasted. The clients of a replica that is still in use would notice its eviction. It
- * is therefore evicted only for a replica that has waited for two turns. A replica that cannot passivate would lose its
+ * is therefore evicted only for a replica that has waited for two turns. A tiered replica would lose its
  * leadership, so it is evicted only if such replicas take more than half of the slots.
  */
 final class Slots {
@@ -33,8 +33,6 @@ final class Slots {
     private long sequence;
     private int taken;
     private int leaving;
-
-    
 
     int taken() {
         return taken;
@@ -65,12 +63,12 @@ final class Slots {
             return Optional.empty();
         }
         long overdueMillis = nowMillis - PATIENCE_MILLIS;
-        // A replica that cannot passivate is the least recently used one only if all running replicas are like it.
-return leastRecentlyUsed(nowMillis - TURN_MILLIS)
-                .or(() -> isShort(limit, queue.countQueuedSince(overdueMillis))
+        // A tiered replica is the least recently used one only if all running replicas are tiered.
+        return leastRecentlyUsed(nowMillis - TURN_MILLIS)
+                .or(() -> isShort(limit, queue.countQueuedAtOrBefore(overdueMillis))
                         ? leastRecentlyUsed(Long.MAX_VALUE)
                                 .filter(ReplicaLifecycle::hasHadItsTurn)
-                                .filter(replica -> replica.mayPassivate() || byUse.size() > limit / 2)
+                                .filter(replica -> !replica.isTiered() || byUse.size() > limit / 2)
                         : Optional.empty());
     }
 

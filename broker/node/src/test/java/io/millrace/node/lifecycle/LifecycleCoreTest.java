@@ -186,6 +186,17 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
     }
 
     @Test
+    void replicaThatWasEvictedWithoutASummaryDoesNotReturnForARaftMessage() {
+        evictB();
+        pass(2_000);
+        step(new LifecycleEvent.Stopped(B, Optional.empty()));
+
+        sendFromBroker2(B, finalHeartbeat().asHeartbeat());
+
+        assertThat(states.get(A)).as("the next replica to evict").isInstanceOf(LifecycleState.Running.class);
+    }
+
+    @Test
     void tieredReplicasThatTakeAllSlotsLockNothingOut() {
         for (ReplicaId id : List.of(A, B)) {
             wake(id);
@@ -196,6 +207,20 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
         pass(2_100);
 
         assertThat(states.values()).filteredOn(LifecycleState::isLeaving).hasSize(1);
+    }
+
+    @Test
+    void reassignmentWithoutProgressGivesUpItsSlotBeforeAReplicaThatWasUsedLater() {
+        wake(A);
+        assign(A, Assignment.Kind.REASSIGNING, Optional.empty());
+        pass(100);
+        wake(B);
+        pass(5_000);
+
+        send(C, write(1));
+
+        assertThat(states.get(A)).isInstanceOf(LifecycleState.Draining.class);
+        assertThat(states.get(B)).isInstanceOf(LifecycleState.Running.class);
     }
 
     @Test
@@ -218,7 +243,7 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
         var back = new PartitionControl.Reassign(
                 8, Set.of(1), TestInbox.<PartitionControl.Reassigned>create().getRef());
         step(new LifecycleEvent.AssignmentsChanged(List.of(A), List.of()));
-        assign(A, Assignment.Kind.MOVING, Optional.of(back));
+        assign(A, Assignment.Kind.REASSIGNING, Optional.of(back));
         reportFromBoth(A, MemberReport.ACTIVE);
         assertThat(started()).isEmpty();
 

@@ -140,7 +140,7 @@ public final class LifecycleSimulation {
     /** Only the lifecycle sees this reassignment. The group's members do not change. */
     private void reassignAndCancel(SimulatedTopic topic) {
         if (topic.kind == Assignment.Kind.ORDINARY) {
-            topic.kind = Assignment.Kind.MOVING;
+            topic.kind = Assignment.Kind.REASSIGNING;
             brokers.after(random.nextLong(5_000_000), () -> {
                 topic.kind = Assignment.Kind.ORDINARY;
                 cluster.metadataVersion++;

@@ -1,10 +1,10 @@
 package io.millrace.node.lifecycle;
 
-import io.millrace.testing.Rotation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.raft.sim.mutation.Mutant;
 import io.millrace.raft.sim.mutation.MutatedSources;
+import io.millrace.testing.Rotation;
 import java.io.IOException;
 import java.util.List;
 import java.util.Set;
@@ -65,7 +65,11 @@ class LifecycleSimulationTest {
                     "ReplicaLifecycle::hasHadItsTurn",
                     "any -> false"),
             Mutant.of("initiated starts may take all slots", AdmissionQueue.class.getName(), "slots / 2", "slots"),
-            Mutant.of("an evicted replica ignores its deadline", REPLICA, "|| isDue(draining.deadlineMillis())", ""),
+            Mutant.of(
+                    "an evicted replica ignores its deadline",
+                    REPLICA,
+                    "|| isDueOrSchedule(draining.deadlineMillis())",
+                    ""),
             Mutant.of("the fitness of brokers is ignored", REPORTS, "usesFitness ?", "false ?"),
             Mutant.of(
                     "a leader waits for a full follower", REPORTS, "|| fitnessOf(broker) == Fitness.CANNOT_APPEND", ""),
@@ -82,8 +86,8 @@ class LifecycleSimulationTest {
 
     static final List<Mutant> ROTATED_MUTANTS = Rotation.CURRENT.select(MUTANTS);
 
-@Test
-void partitionsServeAndComeToRestUnderFaults() {
+    @Test
+    void partitionsServeAndComeToRestUnderFaults() {
         Set<String> missing = new TreeSet<>();
         LifecycleState.TRANSITIONS.forEach(
                 (from, successors) -> successors.forEach(to -> missing.add(LifecycleSimulation.nameOf(from, to))));
@@ -118,8 +122,8 @@ void partitionsServeAndComeToRestUnderFaults() {
 
     @ParameterizedTest(name = "{0}")
     @FieldSource("ROTATED_MUTANTS")
-@Tag("soak")
-@Tag("rotated")
+    @Tag("soak")
+    @Tag("rotated")
     void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
         Object found = MutatedSources.with(mutant.patches())
                 .loadClass(LifecycleSimulation.class.getName())

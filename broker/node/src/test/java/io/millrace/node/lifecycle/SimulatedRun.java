@@ -199,7 +199,7 @@ final class SimulatedRun implements MemberOwner {
             if (isIdle(check)) {
                 member.tell(new RaftCommand.CheckIdle(
                         member.commitIndex(),
-                        check.absentBrokers(),
+                        check.brokersAllowedToLag(),
                         false,
                         idle -> idle.ifPresent(state -> node.tell(new LifecycleEvent.FoundIdle(id, state)))));
             }
@@ -207,10 +207,10 @@ final class SimulatedRun implements MemberOwner {
     }
 
     void passivate(LifecycleEffect.Passivate request) {
-mailbox.add(() -> onPassivationRequest(request.check(), request.position()));
-}
+        mailbox.add(() -> onPassivationRequest(request.check(), request.position()));
+    }
 
-private void onPassivationRequest(LifecycleEffect.Check check, LogPosition position) {
+    private void onPassivationRequest(LifecycleEffect.Check check, LogPosition position) {
         if (!isIdle(check) || position.index() != member.commitIndex()) {
             refuse();
             return;
@@ -224,7 +224,7 @@ private void onPassivationRequest(LifecycleEffect.Check check, LogPosition posit
                 raft -> new ReplicaSummary(raft, 0, end, end, 0, 0, settings, ReplicaSummary.NEVER, due, due);
         member.tell(new RaftCommand.CheckIdle(
                 position.index(),
-                check.absentBrokers(),
+                check.brokersAllowedToLag(),
                 true,
                 idle -> mailbox.add(() -> onRaftPassivated(idle.map(summarize)))));
     }

@@ -65,7 +65,7 @@ class HealthCheckTest {
             new HashMap<>(Map.of(LED_KEY, leader(1, true), new PartitionKey(TOPIC, 1), leader(2, true)));
     private final Map<ReplicaId, Optional<PartitionStatus>> statuses = new HashMap<>();
     private List<String> missing = List.of();
-    
+
     private Set<Integer> alive = Set.of(1, 2, 3);
     private long newAfterIndex = TOPIC;
     private Map<PartitionKey, Long> committedBefore = Map.of(LED_KEY, 90L);
@@ -85,7 +85,8 @@ class HealthCheckTest {
                 ? new Leader(
                         3,
                         OptionalInt.of(broker),
-                        TestInbox.<PartitionCommand>create().getRef(), List.of(1, 2, 3))
+                        TestInbox.<PartitionCommand>create().getRef(),
+                        List.of(1, 2, 3))
                 : new Leader(3, OptionalInt.empty(), null);
     }
 

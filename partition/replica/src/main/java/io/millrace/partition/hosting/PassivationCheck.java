@@ -9,7 +9,7 @@ import java.util.Set;
  * {@link ReplicaOwner#onIdle}, or not at all.
  *
  * @param urgent whether to ignore cleanup that is due. The replica would then have to wake for it later.
- * @param absentBrokers the brokers whose replicas need not have the leader's whole log
+ * @param brokersAllowedToLag the brokers whose replicas need not have the leader's whole log
  */
-public record PassivationCheck(CompactionCheck cleanup, boolean urgent, Set<Integer> absentBrokers)
+public record PassivationCheck(CompactionCheck cleanup, boolean urgent, Set<Integer> brokersAllowedToLag)
         implements ReplicaMessage {}

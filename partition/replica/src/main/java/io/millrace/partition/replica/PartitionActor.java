@@ -506,7 +506,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private void onPassivationCheck(PassivationCheck check) {
         if (isIdle(check)) {
             raft.tell(new RaftCommand.CheckIdle(
-                    state.commitIndex(), check.absentBrokers(), false, idle -> idle.ifPresent(owner::onIdle)));
+                    state.commitIndex(), check.brokersAllowedToLag(), false, idle -> idle.ifPresent(owner::onIdle)));
         }
     }
 
@@ -522,7 +522,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         ActorRef<ReplicaMessage> self = getContext().getSelf();
         raft.tell(new RaftCommand.CheckIdle(
                 state.commitIndex(),
-                check.absentBrokers(),
+                check.brokersAllowedToLag(),
                 true,
                 idle -> self.tell(new RaftPassivated(idle.map(summarize)))));
     }

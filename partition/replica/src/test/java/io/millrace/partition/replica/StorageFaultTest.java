@@ -161,7 +161,7 @@ class StorageFaultTest {
         assertThat(group.produce(group.replica(follower), "c")).isInstanceOf(PartitionReply.DiskFull.class);
         disk(follower).storage.limitTo(Long.MAX_VALUE);
         disk(follower).space(DiskSpace.NORMAL);
-awaitCaughtUp(follower);
+        awaitCaughtUp(follower);
         assertThat(group.status(leader).term()).isEqualTo(first.term());
     }
 
