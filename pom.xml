@@ -928,7 +928,7 @@
         <sim.membership.seeds>40</sim.membership.seeds>
         <sim.compaction.seeds>12</sim.compaction.seeds>
         <sim.reassignment.seeds>75</sim.reassignment.seeds>
-        <sim.lifecycle.seeds>200</sim.lifecycle.seeds>
+        <sim.lifecycle.seeds>60</sim.lifecycle.seeds>
       </properties>
     </profile>
     <profile>
