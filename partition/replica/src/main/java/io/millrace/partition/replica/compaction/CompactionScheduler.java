@@ -116,7 +116,7 @@ public final class CompactionScheduler {
 
     /** Returns whether the task with this result has left the queue, and has neither ended nor been cancelled. */
     boolean isRunning(CompletableFuture<?> result) {
-        return result.equals(started) && !result.isDone();
+        return result == started && !result.isDone();
     }
 
     long latestMillis() {
