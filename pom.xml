@@ -46,8 +46,6 @@
     <module>tests/integration</module>
     <module>tests/docs</module>
     <module>tests/cluster</module>
-    <module>tests/benchmarks</module>
-    <module>deploy/distribution</module>
   </modules>
 
   <properties>
@@ -105,18 +103,11 @@
     <test.processes>1</test.processes>
     <!-- Most tests are too short to gain from C2. With C1 alone, the default code cache of 48 MiB is too small. -->
     <test.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.compiler>
-    <!-- The fast tier. The profiles "full" and "soak" override these. -->
-    <test.excludedTags>slow,soak</test.excludedTags>
-    <sim.seeds>22</sim.seeds>
-    <sim.cluster.seeds>4</sim.cluster.seeds>
-    <sim.groups.seeds>12</sim.groups.seeds>
-    <sim.groups.raft.seeds>3</sim.groups.raft.seeds>
-    <sim.transactions.seeds>40</sim.transactions.seeds>
-    <sim.tiering.seeds>20</sim.tiering.seeds>
-    <sim.membership.seeds>8</sim.membership.seeds>
-    <sim.compaction.seeds>4</sim.compaction.seeds>
-    <sim.reassignment.seeds>14</sim.reassignment.seeds>
-    <sim.lifecycle.seeds>8</sim.lifecycle.seeds>
+    <!-- The fast tier. The profiles "slow" and "full" override these. -->
+    <test.excludedTags>slow,mutants,full</test.excludedTags>
+    <!-- The percentage of the seeds and mutants that run, and the first seed. See the class Scale. -->
+    <sim.scale>1</sim.scale>
+    <sim.from>1</sim.from>
   </properties>
 
   <dependencyManagement>
@@ -834,16 +825,8 @@
           <argLine>@{argLine} -Xmx${test.heap} ${test.memory} ${test.compiler} ${test.options} --enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow -Djava.util.concurrent.ForkJoinPool.common.parallelism=2 "-Djava.io.tmpdir=${project.build.directory}"</argLine>
           <excludedGroups>${test.excludedTags}</excludedGroups>
           <systemPropertyVariables>
-            <sim.seeds>${sim.seeds}</sim.seeds>
-            <sim.cluster.seeds>${sim.cluster.seeds}</sim.cluster.seeds>
-            <sim.groups.seeds>${sim.groups.seeds}</sim.groups.seeds>
-            <sim.groups.raft.seeds>${sim.groups.raft.seeds}</sim.groups.raft.seeds>
-            <sim.transactions.seeds>${sim.transactions.seeds}</sim.transactions.seeds>
-            <sim.tiering.seeds>${sim.tiering.seeds}</sim.tiering.seeds>
-            <sim.membership.seeds>${sim.membership.seeds}</sim.membership.seeds>
-            <sim.compaction.seeds>${sim.compaction.seeds}</sim.compaction.seeds>
-            <sim.reassignment.seeds>${sim.reassignment.seeds}</sim.reassignment.seeds>
-            <sim.lifecycle.seeds>${sim.lifecycle.seeds}</sim.lifecycle.seeds>
+            <sim.scale>${sim.scale}</sim.scale>
+            <sim.from>${sim.from}</sim.from>
             <!-- Otherwise ArchUnit also imports every library class that ours refer to. -->
             <archunit.resolveMissingDependenciesFromClassPath>false</archunit.resolveMissingDependenciesFromClassPath>
             <!-- A busy machine exceeds Akka's limits of 3 and 5 seconds. -->
@@ -857,7 +840,7 @@
           <!-- Timeouts need a separate thread, because CompletableFuture.join cannot be interrupted. -->
           <properties>
             <configurationParameters>
-              jqwik.database = ${project.build.directory}/jqwik-database
+              jqwik.database =
               junit.jupiter.execution.timeout.thread.mode.default = SEPARATE_THREAD
             </configurationParameters>
           </properties>
@@ -899,36 +882,32 @@
       </dependencies>
     </profile>
     <profile>
-      <!-- Adds the tests tagged "slow" and more simulation seeds. -->
-      <id>full</id>
+      <!-- The modules that the fast tests do not need. -DskipTests also builds them. -->
+      <id>all-modules</id>
+      <activation>
+        <property>
+          <name>skipTests</name>
+        </property>
+      </activation>
+      <modules>
+        <module>tests/benchmarks</module>
+        <module>deploy/distribution</module>
+      </modules>
+    </profile>
+    <profile>
+      <!-- The tests of .ci/run. -->
+      <id>slow</id>
       <properties>
-        <test.excludedTags>soak</test.excludedTags>
-        <sim.seeds>115</sim.seeds>
-        <sim.cluster.seeds>40</sim.cluster.seeds>
-        <sim.groups.seeds>100</sim.groups.seeds>
-        <sim.groups.raft.seeds>32</sim.groups.raft.seeds>
-        <sim.transactions.seeds>100</sim.transactions.seeds>
-        <sim.membership.seeds>40</sim.membership.seeds>
-        <sim.compaction.seeds>12</sim.compaction.seeds>
-        <sim.reassignment.seeds>75</sim.reassignment.seeds>
-        <sim.lifecycle.seeds>30</sim.lifecycle.seeds>
+        <test.excludedTags>full</test.excludedTags>
+        <sim.scale>10</sim.scale>
       </properties>
     </profile>
     <profile>
-      <!-- All tests: also the longest ones, tagged "soak". CI rotates through its mutants and seeds. -->
-      <id>soak</id>
+      <!-- All tests, seeds and mutants. -->
+      <id>full</id>
       <properties>
         <test.excludedTags/>
-        <sim.seeds>800</sim.seeds>
-        <sim.cluster.seeds>80</sim.cluster.seeds>
-        <sim.groups.seeds>200</sim.groups.seeds>
-        <sim.groups.raft.seeds>32</sim.groups.raft.seeds>
-        <sim.transactions.seeds>2000</sim.transactions.seeds>
-        <sim.tiering.seeds>200</sim.tiering.seeds>
-        <sim.membership.seeds>40</sim.membership.seeds>
-        <sim.compaction.seeds>12</sim.compaction.seeds>
-        <sim.reassignment.seeds>75</sim.reassignment.seeds>
-        <sim.lifecycle.seeds>60</sim.lifecycle.seeds>
+        <sim.scale>100</sim.scale>
       </properties>
     </profile>
     <profile>

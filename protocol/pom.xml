@@ -111,7 +111,10 @@
           </execution>
         </executions>
       </plugin>
-      <!-- The messages, and the Akka gRPC server and client of each service. -->
+      <!--
+        The messages, and the Akka gRPC server and client of each service. The plugin is not marked as thread-safe, but
+        it runs only here. .mvn/jvm.config therefore turns off Maven's warning, which BuilderCommon logs.
+      -->
       <plugin>
         <groupId>com.lightbend.akka.grpc</groupId>
         <artifactId>akka-grpc-maven-plugin</artifactId>

@@ -4,6 +4,7 @@ on:
   pull_request:
   push:
     branches: [main]
+  workflow_call:
 
 permissions:
   contents: read
@@ -18,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [lint, fast, rotation, slow, quickstart, java, secure, ecosystem, combined, chaos]
+        stage: [lint, fast, slow, simulations, quickstart, java, secure, ecosystem, combined, chaos]
     uses: ./.github/workflows/run.yml
     with:
       name: ${{ matrix.stage }}

@@ -1,49 +1,31 @@
+# The stages that only '.ci/run full' has. The release workflow also requires them.
 name: Nightly
 
 on:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
+  workflow_call:
 
 permissions:
   contents: read
 
 jobs:
-  nightly:
-    name: ${{ matrix.name }}
+  stage:
+    name: ${{ matrix.stage }}
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - name: soak
-            command: ROTATION=1/1 .ci/run rotation slow
-          - name: ecosystem
-            command: ROTATION=1/1 .ci/run ecosystem
-          - name: chaos
-            command: bin/chaos --secure --seconds 1200 --rate 100 --consumers 3 --kafka --max-gap 60
-          - name: combined
-            command: >-
-              micromamba create -q -y -p /opt/seaweedfs -c conda-forge seaweedfs && PATH=$PATH:/opt/seaweedfs/bin
-              bin/chaos --combined --minutes 40
-          - name: chaos-disks
-            command: bin/chaos --disks --secure --kafka --rate 100 --minutes 20 --max-gap 20
-            options: --privileged
-          - name: upgrade
-            command: .ci/upgrade
-          - name: racks
-            command: apt-get install -y -qq iproute2 && .ci/racks
-            options: --privileged
-          - name: containers
-            command: >-
-              mvn -B -DskipTests package && .ci/image && .ci/deploy --start compose && .ci/deploy --start helm
-            options: --privileged
-          - name: fuzz
-            command: .ci/fuzz 300
-          - name: vulnerabilities
-            command: .ci/release && .ci/scan
+        stage:
+          [seeds, mutants, fresh-seeds, long, frameworks, combinations, long-chaos, disks, racks, upgrade, containers, fuzz]
     uses: ./.github/workflows/run.yml
     with:
-      name: ${{ matrix.name }}
-      command: ${{ matrix.command }}
-      container-options: ${{ matrix.options || '' }}
+      name: ${{ matrix.stage }}
+      command: apt-get install -y -qq iproute2 && .ci/run ${{ matrix.stage }}
+      container-options: --privileged
       timeout-minutes: 180
+  vulnerabilities:
+    uses: ./.github/workflows/run.yml
+    with:
+      name: vulnerabilities
+      command: .ci/release && .ci/scan

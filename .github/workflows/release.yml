@@ -10,7 +10,12 @@ permissions:
   contents: read
 
 jobs:
+  gate:
+    uses: ./.github/workflows/ci.yml
+  full:
+    uses: ./.github/workflows/nightly.yml
   build:
+    needs: [gate, full]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:

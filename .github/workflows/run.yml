@@ -39,7 +39,7 @@ jobs:
           fetch-depth: 0 # .ci/upgrade builds earlier commits
       - name: Install the JDK and Maven
         run: apt-get update -qq && apt-get install -y -qq --no-install-recommends openjdk-17-jdk maven
-      - name: Let the scripts read the commit hash
+      - name: Let the scripts read the git history
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
         with:

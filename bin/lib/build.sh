@@ -58,7 +58,7 @@ maven_package() {
   for jar in "$MILLRACE_HOME"/{*,*/*}/target/{,lib/}millrace-*.jar; do
     if [ -f "$jar" ]; then cp -p "$jar" "$jar.copy" && mv "$jar.copy" "$jar"; fi
   done
-  if ! (cd "$MILLRACE_HOME" && mvn -B -Dstyle.color=never "$@" -pl "$modules" -am package 2>&1) |
+  if ! (cd "$MILLRACE_HOME" && mvn -B -Dstyle.color=never -Pall-modules "$@" -pl "$modules" -am package 2>&1) |
     tee "$log" | print_build_progress >&2; then
     grep -m 30 'ERROR' "$log" >&2 || tail -n 30 "$log" >&2
     echo "millrace: the build failed; the full output is in $log" >&2

@@ -71,6 +71,14 @@
 
   <build>
     <plugins>
+      <!-- The fast tier does not build this module, so its tests count as slow even without a tag. -->
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-surefire-plugin</artifactId>
+        <configuration>
+          <groups>any() | none()</groups>
+        </configuration>
+      </plugin>
       <!-- JMH's annotation processor generates the measurement loops. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>

@@ -13,4 +13,13 @@
   <artifactId>millrace-test-support</artifactId>
   <name>Millrace test support</name>
   <description>What the tests of all modules and the testkit share: waiting, ports, disks and the settings of a local cluster.</description>
+
+  <dependencies>
+    <dependency>
+      <groupId>net.jqwik</groupId>
+      <artifactId>jqwik-api</artifactId>
+      <version>${jqwik.version}</version>
+      <scope>provided</scope>
+    </dependency>
+  </dependencies>
 </project>

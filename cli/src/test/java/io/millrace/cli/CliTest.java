@@ -367,6 +367,7 @@ class CliTest {
 
     @Test
     @Timeout(60)
+    @Tag("slow")
     void rejectedLineEndsProduceEvenIfTheInputIsIdle() throws IOException {
         cluster.createTopic("lines", 1);
         cluster.limitRequestsTo(200);
@@ -612,6 +613,7 @@ class CliTest {
     }
 
     @Test
+    @Tag("slow")
     void unknownHostIsReportedInOneLine() {
         // A long timeout allows for slow DNS on a busy machine. The command still fails at the first-contact timeout.
         Result result = run("cluster", "--bootstrap-server", "no-such-host.invalid:9092", "--timeout", "60s");

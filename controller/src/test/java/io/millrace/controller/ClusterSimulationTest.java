@@ -2,21 +2,19 @@ package io.millrace.controller;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.testing.Rotation;
+import io.millrace.testing.Scale;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Simulates controllers, the metadata group and partitions on failing brokers. Set {@code sim.cluster.seeds}
- * for a longer run.
+ * Simulates controllers, the metadata group and partitions on failing brokers.
  */
 class ClusterSimulationTest {
-    private static final int ALL_SEEDS = Integer.getInteger("sim.cluster.seeds", 100);
-    private static final long FIRST = Long.getLong("sim.cluster.from", 1) + Rotation.CURRENT.offset(ALL_SEEDS);
-    private static final long SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(100);
 
     @Test
-    @Tag("rotated")
+    @Tag("seeds")
     void noDataIsLostAndTheClusterConverges() {
         long startNanos = System.nanoTime();
         long events = 0;
@@ -26,7 +24,7 @@ class ClusterSimulationTest {
         long acknowledged = 0;
         long leaderTransfers = 0;
         long voterChanges = 0;
-        for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
+        for (int seed : SEEDS) {
             ClusterSimulation simulation = new ClusterSimulation(seed);
             simulation.run(ClusterSimulation.EVENTS);
             simulation.heal();
@@ -42,17 +40,26 @@ class ClusterSimulationTest {
         System.out.printf(
                 "%d seeds, %d events, %.1f h of virtual time, %d commands (%d from superseded controllers), "
                         + "%d leadership transfers, %d voter changes, %d requests acknowledged, %.1f s%n",
-                SEEDS, events, virtualHours, commands, stale, leaderTransfers, voterChanges, acknowledged, seconds);
-        assertThat(commands).isGreaterThan(20 * SEEDS);
-        assertThat(voterChanges).isGreaterThan(2 * SEEDS);
-        assertThat(acknowledged).isGreaterThan(100 * SEEDS);
-        if (SEEDS == ALL_SEEDS) { // These are so rare that one part of a rotation may have none.
+                SEEDS.size(),
+                events,
+                virtualHours,
+                commands,
+                stale,
+                leaderTransfers,
+                voterChanges,
+                acknowledged,
+                seconds);
+        assertThat(commands).isGreaterThan(20L * SEEDS.size());
+        assertThat(voterChanges).isGreaterThan(2L * SEEDS.size());
+        assertThat(acknowledged).isGreaterThan(100L * SEEDS.size());
+        if (Scale.CURRENT.hasManySeeds()) {
             assertThat(stale).isPositive();
-            assertThat(leaderTransfers).isGreaterThan(SEEDS / 10);
+            assertThat(leaderTransfers).isGreaterThan(SEEDS.size() / 10);
         }
     }
 
     @Test
+    @Tag("slow")
     void sameSeedProducesTheSameHistory() {
         assertThat(historyOf(1)).isEqualTo(historyOf(1)).isNotEqualTo(historyOf(2));
     }

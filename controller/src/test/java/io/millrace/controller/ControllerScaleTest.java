@@ -4,19 +4,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.ScaleSimulation.Counts;
 import io.millrace.controller.config.ControllerSettings;
+import io.millrace.testing.Scale;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Tests the controller's targets for large clusters on a {@link ScaleSimulation}. With {@code -Dsim.scale=full} it has
+ * Tests the controller's targets for large clusters on a {@link ScaleSimulation}. With {@code -Dsim.scale=100} it has
  * 100 brokers in three racks and 100,000 partitions. CPU times are printed, but never asserted.
  */
 class ControllerScaleTest {
-    private static final boolean FULL = "full".equals(System.getProperty("sim.scale"));
+    private static final boolean FULL = Scale.CURRENT.isFull();
     private static final int BROKERS = FULL ? 100 : 12;
     private static final int TOPICS = FULL ? 100 : 10;
     private static final int PARTITIONS_PER_TOPIC = FULL ? 1_000 : 240;
@@ -25,6 +27,7 @@ class ControllerScaleTest {
     /** The scenarios share one cluster, because creating a large one is expensive. */
     @Test
     @Timeout(value = 30, unit = TimeUnit.MINUTES)
+    @Tag("slow")
     void largeClusterMeetsItsTargets() {
         ScaleSimulation cluster = new ScaleSimulation(BROKERS);
         placementIsEvenAndSpreadOverRacks(cluster);

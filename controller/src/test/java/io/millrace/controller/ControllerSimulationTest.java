@@ -3,24 +3,23 @@ package io.millrace.controller;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.metadata.BrokerState;
-import io.millrace.testing.Rotation;
+import io.millrace.testing.Scale;
+import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class ControllerSimulationTest {
-    private static final int ALL_SEEDS = 2 * Math.max(40, Integer.getInteger("sim.cluster.seeds", 100));
-    private static final long FIRST = Rotation.CURRENT.offset(ALL_SEEDS);
-    private static final int SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(400);
     private static final int TICKS = 600;
     private static final int BROKERS = 6;
 
     @Test
-    @Tag("rotated")
+    @Tag("seeds")
     void clusterConvergesUnderRandomFaults() {
         int commands = 0;
         int stale = 0;
-        for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
+        for (int seed : SEEDS) {
             ControllerSimulation simulation = new ControllerSimulation(seed, BROKERS);
             Random operator = new Random(seed);
             try {
@@ -37,8 +36,8 @@ class ControllerSimulationTest {
             commands += simulation.commands();
             stale += simulation.stale();
         }
-        assertThat(commands).isGreaterThan(20 * SEEDS);
-        if (SEEDS == ALL_SEEDS) { // These are so rare that one part of a rotation may have none.
+        assertThat(commands).isGreaterThan(20 * SEEDS.size());
+        if (Scale.CURRENT.hasManySeeds()) {
             assertThat(stale).as("commands from superseded controllers").isPositive();
         }
     }

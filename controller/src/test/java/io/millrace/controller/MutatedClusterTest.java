@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.raft.sim.mutation.MutatedSources;
 import io.millrace.raft.sim.mutation.MutatedSources.Patch;
-import io.millrace.testing.Rotation;
+import io.millrace.testing.Scale;
 import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.FieldSource;
  */
 @Tag("slow")
 class MutatedClusterTest {
-    private static final long SEEDS = Long.getLong("sim.cluster.bugs.seeds", 100);
+    private static final long SEEDS = 100;
 
     private static final String CLUSTER = "io.millrace.controller.metadata.ClusterMetadata";
     private static final String TOPIC = "io.millrace.controller.metadata.TopicMetadata";
@@ -63,11 +63,11 @@ class MutatedClusterTest {
                     "cancelling a reassignment deletes the replicas that it created",
                     List.of(new Patch(TOPIC, "known.supersededTargets().contains(brokerId)\n", "false\n"))));
 
-    static final List<Mutant> SELECTED_MUTANTS = Rotation.CURRENT.select(MUTANTS);
+    static final List<Mutant> SELECTED_MUTANTS = Scale.CURRENT.sample(MUTANTS);
 
     @ParameterizedTest(name = "{0}")
     @FieldSource("SELECTED_MUTANTS")
-    @Tag("rotated")
+    @Tag("mutants")
     void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
         Object found = MutatedSources.with(mutant.patches())
                 .loadClass(ClusterSimulation.class.getName())

@@ -7,6 +7,7 @@ import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.sli
 
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
+import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import io.millrace.controller.api.ControllerResult;
@@ -16,6 +17,7 @@ import io.millrace.controller.reassignment.ReassignmentDecisions;
 
 /** Architecture rules. Decision logic uses no actors, threads, clocks or I/O, so that it is deterministic. */
 @AnalyzeClasses(packages = "io.millrace.controller", importOptions = ImportOption.DoNotIncludeTests.class)
+@ArchTag("slow")
 class PurityTest {
 
     @ArchTest

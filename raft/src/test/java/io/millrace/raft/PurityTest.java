@@ -9,11 +9,13 @@ import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
+import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 
 /** The dependency rules of this module. */
 @AnalyzeClasses(packages = "io.millrace.raft", importOptions = ImportOption.DoNotIncludeTests.class)
+@ArchTag("slow")
 class PurityTest {
 
     private static final DescribedPredicate<JavaClass> PURE = resideInAnyPackage(

@@ -26,6 +26,7 @@ import java.util.Random;
 import java.util.StringJoiner;
 import java.util.regex.Matcher;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -198,6 +199,7 @@ class JsonSchemaTest {
     }
 
     @Test
+    @Tag("slow")
     void largeSchemasAndPayloadsFitTheBudgets() {
         String text = "{'additionalProperties':false,'properties':{"
                 + repeat(3000, "'pTHIS':{'oneOf':[{'type':'null'},{'type':'integer'}]}") + "}}";
@@ -254,6 +256,7 @@ class JsonSchemaTest {
 
     /** Each family has schemas that differ in a few choices. The oracle is networknt without our changes. */
     @Test
+    @Tag("slow")
     void compatibilityIsSoundAndValidationAgreesWithNetworknt() {
         var random = new Random(1);
         List<JsonNode> values = Stream.generate(() -> randomValue(random, 2))

@@ -2,6 +2,7 @@ package io.millrace.schema;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.v1.SchemaDefinition;
@@ -15,6 +16,7 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /** Fuzz targets for Avro and JSON Schema. The only allowed failure is a {@link SchemaException}. */
+@Tag("slow")
 class SchemasFuzzTest {
     private static final ParsedSchema ORDER = SchemaFixtures.parse(SchemaDefinition.Type.AVRO, AvroSchemaTest.ORDER);
 

@@ -13,6 +13,7 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.core.importer.Location;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTag;
+import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import io.millrace.common.net.PeriodicTask;
@@ -29,6 +30,7 @@ import io.millrace.node.storage.DiskMonitor;
             "io.millrace.broker"
         },
         importOptions = {ImportOption.DoNotIncludeTests.class, ArchitectureTest.NoTestJars.class})
+@ArchTag("slow")
 @ArchTag("slow")
 class ArchitectureTest {
     /** Excludes the tests of the lower modules, which Maven supplies as jars. */

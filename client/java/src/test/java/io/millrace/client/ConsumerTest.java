@@ -40,6 +40,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -356,6 +357,7 @@ class ConsumerTest {
 
     /** Repeated because the fetch in flight may or may not be served from the deleted topic. */
     @RepeatedTest(3)
+    @Tag("slow")
     void recreatedTopicIsReadFromTheBeginning() {
         cluster.createTopic("orders", 1);
         produce(FIRST, "a", "b");

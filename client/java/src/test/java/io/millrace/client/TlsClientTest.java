@@ -34,6 +34,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -42,6 +43,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** The client against servers with certificates that a real broker refuses to use. */
 @Timeout(60)
+@Tag("slow")
 class TlsClientTest {
 
     private static final CertificateAuthority AUTHORITY = CertificateAuthority.create("Test CA", Duration.ofDays(1));

@@ -2,6 +2,7 @@ package io.millrace.common.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.millrace.common.net.BoundedFrameDecoder.OversizePolicy;
 import io.millrace.common.net.BoundedFrameDecoder.OversizedFrame;
@@ -12,6 +13,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
+@Tag("slow")
 class BoundedFrameDecoderFuzzTest {
     private static final int FRAME_BYTES_MAX = 64;
 

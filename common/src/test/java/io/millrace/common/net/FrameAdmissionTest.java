@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -101,6 +102,7 @@ class FrameAdmissionTest {
         "1000, 200, 1000, 900000",
         "10, 200, 1, 16000000"
     })
+    @Tag("slow")
     void allFramesOnASlowLinkFinish(int producers, int megabits, int holders, int frameBytes) {
         for (int i = 0; i < producers; i++) {
             new Client("holder " + i % holders).start(frameBytes, 0);

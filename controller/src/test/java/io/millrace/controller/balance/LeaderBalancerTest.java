@@ -23,6 +23,7 @@ import java.util.TreeMap;
 import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 
 class LeaderBalancerTest {
     private static final long MINUTE = 60_000;
@@ -303,6 +304,7 @@ class LeaderBalancerTest {
      * One broker restarts after two minutes.
      */
     @Property(tries = 100)
+    @Tag("slow")
     void balancingConvergesUnderNoisyShiftingLoad(@ForAll long seed) {
         Random random = new Random(seed);
         SimulatedLeaders cluster = new SimulatedLeaders(3 + random.nextInt(3), 20 + random.nextInt(60), 3);

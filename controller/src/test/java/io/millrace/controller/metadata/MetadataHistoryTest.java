@@ -19,6 +19,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 import net.jqwik.api.statistics.Statistics;
 
 /**
@@ -114,6 +115,7 @@ class MetadataHistoryTest {
     }
 
     @Property(tries = 100)
+    @Tag("slow")
     void replicasAgreeStaleCommandsDoNothingAndIdsAreNeverReused(@ForAll long seed) {
         Random random = new Random(seed);
         List<RivalController> controllers = new ArrayList<>();

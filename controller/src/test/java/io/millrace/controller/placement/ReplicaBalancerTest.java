@@ -31,6 +31,7 @@ import java.util.TreeSet;
 import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 import org.assertj.core.util.DoubleComparator;
 
 class ReplicaBalancerTest {
@@ -309,6 +310,7 @@ class ReplicaBalancerTest {
      * balanced as the racks allow.
      */
     @Property(tries = 100)
+    @Tag("slow")
     void rebalancingNeverWorsensTheBalanceAndTerminates(@ForAll long seed) {
         Random random = new Random(seed);
         ClusterMetadata metadata = uneven(random);

@@ -36,6 +36,7 @@ import io.millrace.raft.runtime.ReassignmentThrottle;
 import io.millrace.raft.runtime.TestRaftContext;
 import io.millrace.raft.transport.PeerTransport;
 import io.millrace.testing.Await;
+import io.millrace.testing.Scale;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -48,10 +49,12 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests snapshots of large metadata. {@code -Dsim.scale=full} adds 200,000 ordinary topics. */
+/** Tests snapshots of large metadata. {@code -Dsim.scale=100} adds 200,000 ordinary topics. */
+@Tag("slow")
 class MetadataScaleTest {
     private static final ActorTestKit KIT = ActorTestKit.create(RaftFixtures.CONFIG);
     private static final int BROKERS = 100;
@@ -113,7 +116,7 @@ class MetadataScaleTest {
     @Test
     void ordinaryTopicsSurviveASnapshot() {
         checkRoundTrip(1_000, 100);
-        if ("full".equals(System.getProperty("sim.scale"))) {
+        if (Scale.CURRENT.isFull()) {
             checkRoundTrip(100_000, 1);
             checkRoundTrip(200_000, 15);
         }

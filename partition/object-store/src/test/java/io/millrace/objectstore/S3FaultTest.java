@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -107,6 +108,7 @@ class S3FaultTest {
     /** The limit is below the socket timeout, which would not end a write or a slow body. */
     @Test
     @Timeout(14)
+    @Tag("slow")
     void stalledBodiesTimeOut() throws IOException {
         server.createContext("/bucket/write", exchange -> {});
         server.createContext("/bucket/read", exchange -> {

@@ -9,6 +9,7 @@ import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
+import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import io.millrace.protocol.Bytes;
@@ -19,6 +20,7 @@ import io.millrace.protocol.standby.ClusterRole;
 
 /** The dependency rules of this module. */
 @AnalyzeClasses(packages = "io.millrace.partition", importOptions = ImportOption.DoNotIncludeTests.class)
+@ArchTag("slow")
 class PurityTest {
 
     private static final DescribedPredicate<JavaClass> PURE = resideInAnyPackage("io.millrace.partition.producer..");

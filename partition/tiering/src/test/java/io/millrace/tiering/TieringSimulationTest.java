@@ -8,7 +8,7 @@ import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.partition.replica.remote.UploadScheduler;
 import io.millrace.raft.sim.mutation.MutatedSources;
 import io.millrace.raft.sim.mutation.MutatedSources.Patch;
-import io.millrace.testing.Rotation;
+import io.millrace.testing.Scale;
 import java.io.IOException;
 import java.util.EnumMap;
 import java.util.List;
@@ -20,9 +20,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 
 class TieringSimulationTest {
-    private static final int ALL_SEEDS = Integer.getInteger("sim.tiering.seeds", 20);
-    private static final int FROM = Integer.getInteger("sim.tiering.from", 0) + Rotation.CURRENT.offset(ALL_SEEDS);
-    private static final int SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(200);
 
     static final List<Named<Patch>> MUTANTS = List.of(
             mutant(
@@ -90,26 +88,27 @@ class TieringSimulationTest {
                     "store.forEachKey(directory, key",
                     "store.forEachKey(directory.replaceAll(\"[^/]+/$\", \"\"), key"));
 
-    static final List<Named<Patch>> SELECTED_MUTANTS = Rotation.CURRENT.select(MUTANTS);
+    static final List<Named<Patch>> SELECTED_MUTANTS = Scale.CURRENT.sample(MUTANTS);
 
     private static Named<Patch> mutant(String name, Class<?> type, String original, String replacement) {
         return Named.of(name, new Patch(type.getName(), original, replacement));
     }
 
     @Test
-    @Tag("rotated")
+    @Tag("seeds")
     void nothingIsLostAndNoOrphanRemains() {
         Map<TieringSimulation.Event, Integer> counts = new EnumMap<>(TieringSimulation.Event.class);
-        for (int seed = FROM; seed < FROM + SEEDS; seed++) {
+        for (int seed : SEEDS) {
             run(seed).forEach(event -> counts.merge(event, 1, Integer::sum));
         }
-        System.out.println(SEEDS + " seeds: " + counts);
-        if (SEEDS >= 20) {
+        System.out.println(SEEDS.size() + " seeds: " + counts);
+        if (Scale.CURRENT.hasManySeeds()) {
             assertThat(counts).containsKeys(TieringSimulation.Event.values());
         }
     }
 
     @Test
+    @Tag("slow")
     void aSeedAlwaysProducesTheSameRun() {
         List<TieringSimulation.Event> first = run(7);
         assertThat(run(7)).isEqualTo(first);
@@ -120,7 +119,7 @@ class TieringSimulationTest {
         try {
             simulation.run();
         } catch (IOException | RuntimeException e) {
-            throw new AssertionError("Replay with -Dsim.tiering.from=" + seed + " -Dsim.tiering.seeds=1", e);
+            throw new AssertionError("Replay with -Dsim.seed=" + seed, e);
         }
         return simulation.events;
     }
@@ -133,8 +132,7 @@ class TieringSimulationTest {
 
     @ParameterizedTest(name = "{0}")
     @FieldSource("SELECTED_MUTANTS")
-    @Tag("slow")
-    @Tag("rotated")
+    @Tag("mutants")
     void mutantIsDetected(Patch patch) throws IOException, ReflectiveOperationException {
         Object found = MutatedSources.with(List.of(patch))
                 .loadClass(TieringSimulation.class.getName())

@@ -2,6 +2,7 @@ package io.millrace.raft.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.millrace.raft.message.Message;
 import io.millrace.raft.message.MessageValidator;
@@ -10,6 +11,7 @@ import io.millrace.raft.transport.LengthPrefixed;
 import io.millrace.raft.transport.RaftMessageCodec;
 import java.nio.ByteBuffer;
 
+@Tag("slow")
 class RaftCoreFuzzTest {
     /** The input is a sequence of length-prefixed messages, which both a leader and a follower receive. */
     @FuzzTest(maxDuration = "30s")

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -47,6 +48,7 @@ class LevelDbTest {
     /** The journal may lose rows here. The replica table shows that to the replicas. */
     @ParameterizedTest
     @ValueSource(strings = {"CURRENT", "MANIFEST", ".sst", ".log"})
+    @Tag("slow")
     void journalOpensAfterAnyDamageToOneFile(String kind) throws IOException {
         for (int run = 0; run < 2; run++) {
             try (LevelDb db = LevelDb.open(directory)) {

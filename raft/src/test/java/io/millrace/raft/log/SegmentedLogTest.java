@@ -32,6 +32,7 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.zip.CRC32C;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -326,6 +327,7 @@ class SegmentedLogTest {
     }
 
     @Test
+    @Tag("slow")
     void syncedEntriesSurviveDiskFullAtAnyPosition() throws IOException {
         LogSettings preallocating = new LogSettings(2_000, 500, 1_000);
         for (LogSettings small : List.of(preallocating, preallocating.withPreallocateBytesMax(0))) {

@@ -8,12 +8,14 @@ import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.SegmentHeader;
 import io.millrace.raft.log.storage.StorageFile;
 import io.millrace.raft.model.Entry;
+import io.millrace.testing.Scale;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -32,8 +34,9 @@ class TruncatedFramesTest {
 
     @ParameterizedTest
     @ValueSource(longs = {3, 7})
+    @Tag("seeds")
     void interruptedTruncationLeavesNoFrameThatCanFollowNewEntries(long newTerm) throws IOException {
-        for (int seed = 0; seed < 2_000; seed++) {
+        for (int seed : Scale.CURRENT.seeds(20_000)) {
             Random random = new Random(new SplittableRandom(seed).nextLong());
             SimulatedStorage storage = new SimulatedStorage();
             SegmentedLog log = open(storage, SETTINGS);

@@ -11,7 +11,7 @@ import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.runtime.RaftCommand;
 import io.millrace.raft.sim.model.Property;
-import io.millrace.testing.Rotation;
+import io.millrace.testing.Scale;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
@@ -230,23 +230,22 @@ class PlantedBugsTest {
                 append.from(), append.to(), append.term(), previous, append.entries(), append.commitIndex());
     }
 
-    static final List<PlantedBug> SELECTED_BUGS = Rotation.CURRENT.select(BUGS);
+    static final List<PlantedBug> SELECTED_BUGS = Scale.CURRENT.sample(BUGS);
 
     @ParameterizedTest(name = "{0}")
     @FieldSource("SELECTED_BUGS")
-    @Tag("rotated")
+    @Tag("mutants")
     void bugIsDetectedWithAllChecks(PlantedBug bug) {
         assertThat(findViolations(bug, Set.of()))
                 .as("the violations found within %s seeds", SEEDS)
                 .isNotEmpty();
     }
 
-    static final List<PlantedBug> SELECTED_NOTICEABLE_BUGS = Rotation.CURRENT.select(NOTICEABLE_BUGS);
+    static final List<PlantedBug> SELECTED_NOTICEABLE_BUGS = Scale.CURRENT.sample(NOTICEABLE_BUGS);
 
     @ParameterizedTest(name = "{0}")
     @FieldSource("SELECTED_NOTICEABLE_BUGS")
-    @Tag("rotated")
-    @Tag("soak")
+    @Tag("mutants")
     void bugIsDetectedWithUserVisibleChecksOnly(PlantedBug bug) {
         assertThat(findViolations(bug, ViolationSearch.INTERNAL_PROPERTIES))
                 .as("the violations found within %s seeds", SEEDS)

@@ -11,9 +11,11 @@ import io.millrace.raft.sim.model.HashingStateMachine;
 import io.millrace.raft.sim.model.Scenario;
 import java.util.Map;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Simulates three members, one of which has a slow disk. */
+@Tag("slow")
 class SlowDiskTest {
     private static final FaultProfile QUIET =
             new FaultProfile("quiet", FaultProfile.Network.GOOD, 0, 0, 1_000_000, Map.of(Fault.NETWORK_HEALED, 1));

@@ -8,7 +8,8 @@ import io.millrace.raft.sim.environment.FaultProfile;
 import io.millrace.raft.sim.model.HashingStateMachine;
 import io.millrace.raft.sim.model.Scenario;
 import io.millrace.raft.sim.run.Simulation;
-import io.millrace.testing.Rotation;
+import io.millrace.testing.Scale;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
@@ -22,9 +23,7 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("slow")
 class UnflushedRecordsTest {
-    private static final int ALL_SEEDS = Integer.getInteger("sim.seeds", 150) / 3;
-    private static final long FIRST = 1L + Rotation.CURRENT.offset(ALL_SEEDS);
-    private static final long SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(300);
     private static final long EVENTS = 10_000;
     private static final int THREADS = 2;
 
@@ -58,12 +57,13 @@ class UnflushedRecordsTest {
     }
 
     @Test
-    @Tag("rotated")
+    @Tag("seeds")
     void groupKeepsRecordsLostByMinority() throws InterruptedException {
-        Simulation simulation = new Simulation(UnflushedRecordsTest::cluster, FIRST, EVENTS);
-        assertThat(simulation.run(FIRST + SEEDS - 1, THREADS, () -> false).map(Simulation.Failure::cause))
+        Simulation simulation =
+                new Simulation(UnflushedRecordsTest::cluster, SEEDS.stream().mapToLong(Integer::longValue), EVENTS);
+        assertThat(simulation.run(THREADS, () -> false).map(Simulation.Failure::cause))
                 .isEmpty();
         assertThat(simulation.<Long>totals(totals -> totals.faults.toMap().getOrDefault(Fault.UNFLUSHED_LOST, 0L)))
-                .isGreaterThan(SEEDS);
+                .isGreaterThan(SEEDS.size());
     }
 }

@@ -303,6 +303,7 @@ class PeerConnectionsTest {
     }
 
     @Test
+    @Tag("slow")
     void brokenConnectionIsReopenedWithANewEpoch() throws Exception {
         TestPeer sender = broker(1);
         TestPeer receiver = broker(2);
@@ -339,6 +340,7 @@ class PeerConnectionsTest {
     }
 
     @Test
+    @Tag("slow")
     void connectionToPeerThatStopsRespondingIsReplaced() throws Exception {
         timeout = Duration.ofMillis(400);
         try (ServerSocket unresponsive = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
@@ -355,6 +357,7 @@ class PeerConnectionsTest {
     }
 
     @Test
+    @Tag("slow")
     void framesAreRelayedWhileALinkIsBlocked() throws Exception {
         timeout = SHORT_TIMEOUT;
         TestPeer one = broker(1);
@@ -405,6 +408,7 @@ class PeerConnectionsTest {
 
     @ParameterizedTest
     @ValueSource(ints = {1, 8})
+    @Tag("slow")
     void groupsAreSpreadOverTheLoopsAndStayInOrder(int threads) throws Exception {
         loops = threads;
         TestPeer sender = broker(1);
@@ -434,6 +438,7 @@ class PeerConnectionsTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    @Tag("slow")
     void lossOfOneDataConnectionChangesTheEpochAtBothEnds(boolean silently) throws Exception {
         timeout = Duration.ofSeconds(1);
         TestPeer sender = broker(1);
@@ -514,6 +519,7 @@ class PeerConnectionsTest {
     }
 
     @Test
+    @Tag("slow")
     void closedLinkReturnsItsBytesToTheBudget() throws Exception {
         TestPeer sender = broker(1);
         TestPeer receiver = broker(2);

@@ -6,14 +6,14 @@ import static io.millrace.raft.transport.SimulatedPeers.TIMEOUT_MILLIS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.raft.transport.SimulatedPeers.Broker;
+import io.millrace.testing.Scale;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 
-/** Counts the work of liveness as the cluster grows. {@code -Dsim.scale=full} goes up to 100 brokers in three racks. */
+/** Counts the work of liveness as the cluster grows. {@code -Dsim.scale=100} goes up to 100 brokers in three racks. */
 class PeerLivenessScaleTest {
-    private static final List<Integer> SIZES =
-            "full".equals(System.getProperty("sim.scale")) ? List.of(25, 50, 100) : List.of(13, 25);
+    private static final List<Integer> SIZES = Scale.CURRENT.isFull() ? List.of(25, 50, 100) : List.of(13, 25);
     private static final int PHASE_SECONDS = 3;
 
     /** The entries examined and the bytes received, per broker and second. */

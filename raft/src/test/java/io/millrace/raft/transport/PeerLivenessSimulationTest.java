@@ -6,15 +6,18 @@ import static io.millrace.raft.transport.SimulatedPeers.TIMEOUT_MILLIS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.raft.transport.SimulatedPeers.Broker;
+import io.millrace.testing.Scale;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Seeded simulations of three and five brokers. Repeat one seed with {@code -Dsim.seed}. */
+@Tag("seeds")
 class PeerLivenessSimulationTest {
     /** Long enough to replace a silent connection and to choose the routes afterwards. */
     private static final int SETTLE_MILLIS = 5 * TIMEOUT_MILLIS;
@@ -154,8 +157,7 @@ class PeerLivenessSimulationTest {
     }
 
     private static void forEachSeed(Consumer<SimulatedPeers> scenario) {
-        long last = Long.getLong("sim.seed", Long.getLong("sim.cluster.seeds", 100));
-        for (long seed = Long.getLong("sim.seed", 1); seed <= last; seed++) {
+        for (int seed : Scale.CURRENT.seeds(200)) {
             for (int size : List.of(3, 5)) {
                 SimulatedPeers peers = new SimulatedPeers(size, seed);
                 try {

@@ -27,11 +27,13 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests actor messages between two actor systems over real loopback sockets. */
 @Timeout(120)
+@Tag("slow")
 class PeerMessagingTest {
     private static final Config CONFIG = ConfigFactory.parseMap(
                     Map.of("akka.serialization.millrace-cbor.classes.test", List.of(PeerMessagingTest.class.getName())))

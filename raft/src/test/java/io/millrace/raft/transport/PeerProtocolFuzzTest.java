@@ -2,12 +2,14 @@ package io.millrace.raft.transport;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.millrace.raft.message.Message;
 import io.millrace.raft.model.Payload;
 import java.nio.ByteBuffer;
 
 /** The decoders of the replication port throw only {@link IllegalArgumentException}, and agree with their encoders. */
+@Tag("slow")
 class PeerProtocolFuzzTest {
     @FuzzTest(maxDuration = "30s")
     void handshake(byte[] input) {

@@ -33,11 +33,13 @@ import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests peer connections with mutual TLS. Broker 1 sends, and broker 2 receives. */
 @Timeout(120)
+@Tag("slow")
 class SecurePeerConnectionsTest {
     private static final CertificateAuthority CA = CertificateAuthority.create("ours", Duration.ofDays(2));
     private static final Instant FROM =

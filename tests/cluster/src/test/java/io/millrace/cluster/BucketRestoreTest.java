@@ -29,8 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A test that an S3 bucket is enough to read and restore a topic after all brokers have lost their disks. */
-@Tag("slow")
-@Tag("long-2")
+@Tag("full")
 class BucketRestoreTest {
     private static final String TOPIC = "events";
     private static final int PARTITIONS = 2;

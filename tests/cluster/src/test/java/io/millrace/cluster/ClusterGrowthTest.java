@@ -14,10 +14,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A single broker with the default membership settings grows into a cluster that outlives it. */
-@Tag("slow")
-@Tag("soak")
 @Order(2) // long tests start early; see junit-platform.properties
-@Tag("long-3")
+@Tag("full")
 class ClusterGrowthTest {
     @SuppressWarnings("NullAway.Init") // Set by the test.
     private ProcessCluster cluster;

@@ -14,9 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests of the CLI output for conflicting reassignments of one partition, and for a blocked drain. */
-@Tag("slow")
-@Tag("soak")
-@Tag("long-4")
+@Tag("full")
 class ConflictingReassignmentsTest {
     /** Enough data that a reassignment takes many seconds at the lowest throttle. */
     private static final int LINES = 20_000;

@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.millrace.testing.Checkout;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** The heap that a real JVM chooses with the options of {@code bin/lib/jvm.sh}. */
+@Tag("slow")
 class DefaultHeapTest {
     @ParameterizedTest
     @CsvSource({

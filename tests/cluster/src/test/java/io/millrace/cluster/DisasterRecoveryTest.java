@@ -22,9 +22,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests of the runbook for a lost majority in {@code docs/guides/recovery.md}. */
-@Tag("slow")
 @Order(Integer.MAX_VALUE - 2) // long tests start early; see junit-platform.properties
-@Tag("long-1")
+@Tag("slow")
 class DisasterRecoveryTest {
     private static final String PASSWORD = "the password of alice";
     private static final String RECORD =
@@ -91,7 +90,7 @@ class DisasterRecoveryTest {
     }
 
     @Test
-    @Tag("soak")
+    @Tag("full")
     void twoOfFiveSurvivorsKeepTheirRecordsAndGroups(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 5)) {
             cluster.startAll();
@@ -141,7 +140,7 @@ class DisasterRecoveryTest {
     }
 
     @Test
-    @Tag("soak")
+    @Tag("full")
     void routesQueuesAndGroupsMissNoNewRecordsWhenLogsEndAtDifferentTimes(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 1)) {
             cluster.startAll();

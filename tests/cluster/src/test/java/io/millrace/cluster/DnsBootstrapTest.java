@@ -16,9 +16,8 @@ import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests of cluster bootstrap through DNS discovery, with real processes and a real DNS server. */
-@Tag("slow")
 @Order(3) // long tests start early; see junit-platform.properties
-@Tag("long-1")
+@Tag("full")
 class DnsBootstrapTest {
     private static final int BROKERS = 3;
 
@@ -28,7 +27,6 @@ class DnsBootstrapTest {
      */
     @Test
     @EnabledOnOs(value = OS.LINUX, disabledReason = "other systems have only 127.0.0.1 on loopback")
-    @Tag("soak")
     void inconsistentDnsResultsBootstrapOneCluster(@TempDir Path directory) throws Exception {
         int port = Ports.reserveOne();
         try (NameServer dns = new NameServer();

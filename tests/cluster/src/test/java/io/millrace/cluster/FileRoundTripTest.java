@@ -34,28 +34,6 @@ class FileRoundTripTest {
      */
     private static final List<String> TOPICS = List.of("commit", "os");
 
-    /** The only test with real brokers in the fast tier. It does not wait for the class archives to be created. */
-    @Test
-    void sameBytesAreConsumedAfterKillingTheLeader(@TempDir Path directory) throws IOException, InterruptedException {
-        List<String> lines = numberedLicense().subList(0, 10_000);
-        try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
-            for (int id = 1; id <= 3; id++) {
-                cluster.start(id);
-            }
-            List.of(1, 2, 3).forEach(cluster::awaitReady);
-            Process producer = createTopicAndProduce(cluster, "commit", directory);
-            try (OutputStream pipe = new BufferedOutputStream(producer.getOutputStream())) {
-                write(List.of(pipe), lines.subList(0, 5_000));
-                awaitHighWatermark(cluster, "commit", 1_000);
-                cluster.kill(cluster.awaitLeader("commit", 0));
-                write(List.of(pipe), lines.subList(5_000, lines.size()));
-            }
-            assertAllAcknowledged(producer, "commit", directory);
-
-            assertSameBytes(consume(cluster, "commit", directory.resolve("out")), lines);
-        }
-    }
-
     @Test
     @Tag("slow")
     void sameBytesAreConsumedAfterKillingLeaderFollowerAndAllBrokers(@TempDir Path directory)

@@ -16,7 +16,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests of a broker that loses its whole data directory. */
 @Tag("slow")
-@Tag("soak")
 @Order(Integer.MAX_VALUE - 2) // long tests start early; see junit-platform.properties
 class LostDirectoryTest {
     private static final int RECORDS = 300;

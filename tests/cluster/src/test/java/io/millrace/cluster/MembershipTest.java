@@ -13,9 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** How brokers bootstrap a cluster, stay in it and return to it, with real processes. */
 @Order(1) // it mostly waits for timeouts, so other tests can use the CPUs meanwhile
-@Tag("slow")
-@Tag("soak")
-@Tag("long-3")
+@Tag("full")
 class MembershipTest {
 
     @Test

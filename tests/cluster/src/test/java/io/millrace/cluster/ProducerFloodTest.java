@@ -29,8 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Real brokers with small heaps, and many idempotent Kafka producers that each write once to every partition. */
-@Tag("slow")
-@Tag("long-5")
+@Tag("full")
 class ProducerFloodTest {
     private static final String TOPIC = "events";
     private static final short VERSION = 9;
@@ -60,7 +59,6 @@ class ProducerFloodTest {
     }
 
     @Test
-    @Tag("soak")
     void smallBrokerServesAllProducersAndRestarts(@TempDir Path directory) throws Exception {
         int producers = Integer.getInteger("millrace.flood.producers", 7_000);
         try (ProcessCluster cluster = new ProcessCluster(directory, 1, id -> "")) {

@@ -10,6 +10,7 @@ import java.nio.file.StandardCopyOption;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
  * build lock. The launcher is real, but shell scripts replace {@code java} and {@code mvn}, so no port is opened.
  * {@code .ci/run} runs the failover command against real brokers.
  */
+@Tag("slow")
 class QuickstartBootstrapTest {
     private static final String JAVA =
             """

@@ -17,8 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A broker whose redo log is corrupt after a crash. */
-@Tag("slow")
-@Tag("long-3")
+@Tag("full")
 class RedoCorruptionTest {
     @Test
     void replicasCatchUpAndASoleCopyWaitsForTheOperator(@TempDir Path directory) throws Exception {

@@ -217,7 +217,7 @@ class SchemaRecordsTest {
     }
 
     @Test
-    @Tag("long-1")
+    @Tag("full")
     @Order(Integer.MAX_VALUE) // replaces the cluster
     void outageDelaysFiltersAndWritesButLosesNothing() {
         stop();

@@ -6,7 +6,7 @@
  *  Ports          reserves ports against all other tests on the machine
  *  ClusterLayout  the ports and settings of brokers on one machine
  *  Checkout       the files of the repository
- *  Rotation       the part of the mutants and seeds that one run covers
+ *  Scale          the seeds and mutants that one run covers
  * </pre>
  */
 @NullMarked

@@ -29,6 +29,7 @@ import io.millrace.partition.producer.WriteVerdict;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.Route;
+import io.millrace.testing.Scale;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -39,7 +40,9 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.ObjIntConsumer;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -50,7 +53,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * rights or uses up its quota.
  */
 class RouteSimulationTest {
-    private static final int SEEDS = Integer.getInteger("sim.routes.seeds", 100);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(1_000);
     private static final Definition ROUTE = Definition.newBuilder()
             .setId("id")
             .setSource("a")
@@ -70,14 +73,16 @@ class RouteSimulationTest {
     }
 
     @Test
+    @Tag("seeds")
     void everyAcceptedRecordIsCopiedOnceAndInOrder() {
         run(Bug.NONE, SEEDS);
     }
 
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    @Tag("mutants")
     void plantedBugIsFound(Bug bug) {
-        assertThatThrownBy(() -> run(bug, 200))
+        assertThatThrownBy(() -> run(bug, IntStream.range(0, 200).boxed().toList()))
                 .isInstanceOf(AssertionError.class)
                 .hasMessageContaining("copies");
     }
@@ -86,8 +91,8 @@ class RouteSimulationTest {
         return RouteCommand.newBuilder().setName("r").setId("id");
     }
 
-    private static void run(Bug bug, int seeds) {
-        for (int seed = 0; seed < seeds; seed++) {
+    private static void run(Bug bug, List<Integer> seeds) {
+        for (int seed : seeds) {
             new Run(seed, bug).check();
         }
     }

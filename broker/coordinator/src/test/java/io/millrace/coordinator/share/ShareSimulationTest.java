@@ -6,28 +6,30 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.coordinator.format.StoredLaneChunk.Kind;
 import io.millrace.coordinator.share.ShareSimulation.Scenario;
+import io.millrace.testing.Scale;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 class ShareSimulationTest {
-    private static final int FROM = Integer.getInteger("sim.shares.from", 0);
-    private static final int SEEDS = Integer.getInteger("sim.shares.seeds", 100);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(400);
 
     @Test
+    @Tag("seeds")
     void everyMessageIsAcknowledgedOrDeadLetteredOnceAndInKeyOrder() {
-        for (int seed = FROM; seed < FROM + SEEDS; seed++) {
+        for (int seed : SEEDS) {
             ShareSimulation simulation = new ShareSimulation(seed, Scenario.PLAIN, ShareSimulation.Bug.NONE);
             try {
                 simulation.run(/* withResets= */ false);
             } catch (RuntimeException e) {
                 simulation.network.lastEvents().forEach(System.out::println);
-                throw new AssertionError("replay with -Dsim.shares.from=" + seed + " -Dsim.shares.seeds=1", e);
+                throw new AssertionError("replay with -Dsim.seed=" + seed, e);
             }
             assertThat(List.of(
                             simulation.acknowledged / 50, simulation.deadLetters / 5, simulation.coordinator.failovers))
@@ -37,20 +39,22 @@ class ShareSimulationTest {
     }
 
     @Test
+    @Tag("seeds")
     void resetsLoseNeitherLaterMessagesNorDeadLetters() {
         int resets = 0;
-        for (int seed = FROM; seed < FROM + SEEDS; seed++) {
+        for (int seed : SEEDS) {
             ShareSimulation simulation = new ShareSimulation(seed, Scenario.PLAIN, ShareSimulation.Bug.NONE);
             assertThatCode(() -> simulation.run(/* withResets= */ true))
                     .as("seed %d", seed)
                     .doesNotThrowAnyException();
             resets += simulation.resets;
         }
-        assertThat(resets).isGreaterThan(SEEDS);
+        assertThat(resets).isGreaterThan(SEEDS.size());
     }
 
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    @Tag("mutants")
     void aPlantedBugIsCaught(ShareSimulation.Bug bug) {
         assertThatThrownBy(() -> IntStream.range(0, 500).forEach(seed -> new ShareSimulation(seed, bug.scenario, bug)
                         .run(bug == ShareSimulation.Bug.DOES_NOT_STORE_RESETS)))
@@ -59,15 +63,16 @@ class ShareSimulationTest {
 
     @ParameterizedTest
     @CsvSource({"LANES,false", "LANES,true", "BLOCKED_KEY,false", "FAILING_TENANTS,false"})
+    @Tag("seeds")
     void lanesFinishEveryMessageOnceAndLetEveryKeyProgress(Scenario scenario, boolean withResets) {
         Set<Kind> kinds = new HashSet<>();
-        int seeds = scenario == Scenario.FAILING_TENANTS ? SEEDS / 4 + 1 : SEEDS; // Its runs are far longer.
-        for (int seed = FROM; seed < FROM + seeds; seed++) {
+        // The runs with failing tenants are far longer.
+        for (int seed : scenario == Scenario.FAILING_TENANTS ? Scale.CURRENT.seeds(100) : SEEDS) {
             ShareSimulation simulation = new ShareSimulation(seed, scenario, ShareSimulation.Bug.NONE);
             assertThatCode(() -> simulation.run(withResets)).as("seed %d", seed).doesNotThrowAnyException();
             kinds.addAll(simulation.laneKinds);
         }
-        if (SEEDS >= 20 && scenario == Scenario.LANES) {
+        if (Scale.CURRENT.hasManySeeds() && scenario == Scenario.LANES) {
             assertThat(kinds).contains(Kind.LEVEL, Kind.FLOW, Kind.KEY);
         }
     }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.raft.sim.mutation.Mutant;
 import io.millrace.raft.sim.mutation.MutatedSources;
-import io.millrace.testing.Rotation;
+import io.millrace.testing.Scale;
 import java.io.IOException;
 import java.util.List;
 import java.util.Set;
@@ -15,12 +15,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 
 /**
- * Runs {@link LifecycleSimulation}, with and without planted bugs. {@code -Dsim.lifecycle.from=4711
- * -Dsim.lifecycle.seeds=1} replays a seed, and {@code -Dsim.lifecycle.events=N} reports more events of the failed topic.
+ * Runs {@link LifecycleSimulation}, with and without planted bugs. {@code -Dsim.lifecycle.events=N}
+ * reports more events of the failed topic.
  */
 class LifecycleSimulationTest {
-    private static final long FROM = Long.getLong("sim.lifecycle.from", 1);
-    private static final long SEEDS = Long.getLong("sim.lifecycle.seeds", 8);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(200, 204, 876);
 
     private static final String REPORTS = GroupReports.class.getName();
     private static final String REPLICA = ReplicaLifecycle.class.getName();
@@ -84,31 +83,36 @@ class LifecycleSimulationTest {
                     "List.copyOf(held.values())",
                     "held.values().stream().sorted(java.util.Comparator.comparingLong(Held::waitedMillis)).toList()"));
 
-    static final List<Mutant> ROTATED_MUTANTS = Rotation.CURRENT.select(MUTANTS);
+    static final List<Mutant> SELECTED_MUTANTS = Scale.CURRENT.sample(MUTANTS);
 
     @Test
+    @Tag("seeds")
     void partitionsServeAndComeToRestUnderFaults() {
         Set<String> missing = new TreeSet<>();
         LifecycleState.TRANSITIONS.forEach(
                 (from, successors) -> successors.forEach(to -> missing.add(LifecycleSimulation.nameOf(from, to))));
         long summaryReads = 0;
-        for (long seed = FROM; seed < FROM + SEEDS; seed++) {
+        for (int seed : SEEDS) {
             LifecycleSimulation simulation = new LifecycleSimulation(seed);
             simulation.run();
             missing.removeAll(simulation.transitions());
             summaryReads += simulation.summaryReads();
         }
-        if (SEEDS >= 8) {
-            assertThat(missing).isSubsetOf(SEEDS >= 200 ? Set.of("Deleting to Closed") : RARE_TRANSITIONS);
-            assertThat(summaryReads).isGreaterThan(10 * SEEDS);
+        if (Scale.CURRENT.hasManySeeds()) {
+            assertThat(missing)
+                    .isSubsetOf(
+                            Scale.CURRENT.isFull() && SEEDS.get(0) == 1
+                                    ? Set.of("Deleting to Closed")
+                                    : RARE_TRANSITIONS);
+            assertThat(summaryReads).isGreaterThan(10L * SEEDS.size());
         }
     }
 
     @Test
     @Tag("slow")
     void sameSeedGivesSameTrace() {
-        LifecycleSimulation first = new LifecycleSimulation(FROM);
-        LifecycleSimulation second = new LifecycleSimulation(FROM);
+        LifecycleSimulation first = new LifecycleSimulation(SEEDS.get(0));
+        LifecycleSimulation second = new LifecycleSimulation(SEEDS.get(0));
         first.run();
         second.run();
         assertThat(second.traceHash()).isEqualTo(first.traceHash());
@@ -121,9 +125,8 @@ class LifecycleSimulationTest {
     }
 
     @ParameterizedTest(name = "{0}")
-    @FieldSource("ROTATED_MUTANTS")
-    @Tag("soak")
-    @Tag("rotated")
+    @FieldSource("SELECTED_MUTANTS")
+    @Tag("mutants")
     void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
         Object found = MutatedSources.with(mutant.patches())
                 .loadClass(LifecycleSimulation.class.getName())

@@ -2,6 +2,7 @@ package io.millrace.requests.produce;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
@@ -42,6 +43,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Fuzz targets for request parsing and produce validation. Any input must be accepted or fail with an API error, and
  * whatever is accepted must be readable, because replicas and consumers trust it.
  */
+@Tag("slow")
 class ProduceFuzzTest {
     private static final int BYTES_MAX = 64 << 10;
     private static final long NOW_MILLIS = 1_800_000_000_000L;

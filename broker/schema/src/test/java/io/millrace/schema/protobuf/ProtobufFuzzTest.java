@@ -10,6 +10,7 @@ import static io.millrace.schema.protobuf.ProtoFixtures.validate;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.schema.format.Budget;
@@ -20,6 +21,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Fuzz targets for Protobuf schemas and payloads. Any input must be accepted or fail with a SchemaException. */
+@Tag("slow")
 class ProtobufFuzzTest {
     private static final ObjectMapper JSON = new ObjectMapper();
 

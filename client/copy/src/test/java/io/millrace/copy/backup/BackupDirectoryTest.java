@@ -27,6 +27,7 @@ import java.util.Random;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -54,6 +55,7 @@ class BackupDirectoryTest {
     }
 
     @Test
+    @Tag("slow")
     void largeFileIsReadFromPartsAndFromOneObjectOfFormat1() throws IOException {
         byte[] noise = new byte[BackupDirectory.PART_BYTES + 1];
         new Random(1).nextBytes(noise);

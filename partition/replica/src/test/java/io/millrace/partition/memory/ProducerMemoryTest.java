@@ -23,6 +23,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the budget together with the planners and the states of its partitions, in virtual time. */
@@ -35,6 +36,7 @@ class ProducerMemoryTest {
     private long nowMillis;
 
     @Test
+    @Tag("slow")
     void floodStaysBoundedAndForgetsNoRecentProducer() {
         Partition quiet = new Partition(Optional.empty());
         quiet.write(1, 0);
@@ -131,6 +133,7 @@ class ProducerMemoryTest {
     }
 
     @Test
+    @Tag("slow")
     void followerThatTruncatesAndRestartsAgreesWithItsLeader() {
         for (int seed = 0; seed < 200; seed++) {
             Random random = new Random(seed);

@@ -15,6 +15,7 @@ import java.util.stream.LongStream;
 import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 
 /** Tests the transaction index and the leader's rules. Each log entry has one record, whose offset is its position. */
 class TransactionIndexTest {
@@ -204,6 +205,7 @@ class TransactionIndexTest {
     }
 
     @Example
+    @Tag("slow")
     void limitsRejectOnlyNewTransactions() {
         for (int producer = 0; producer < TransactionIndex.OPEN_MAX; producer++) {
             write(producer, 0, 1, 0);

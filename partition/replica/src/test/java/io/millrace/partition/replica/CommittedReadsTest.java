@@ -318,6 +318,7 @@ class CommittedReadsTest {
     }
 
     @Test
+    @Tag("slow")
     void replicaBuiltFromASnapshotKnowsTheTransactionsThatSpanIt() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             group.setCompaction(Optional.of(POLICY));

@@ -15,10 +15,12 @@ import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.testing.Await;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that a topic accepts writes only while enough replicas are in sync. */
+@Tag("slow")
 class MinInSyncTest {
     private static final ActorTestKit KIT = ActorTestKit.create("min-in-sync", RaftFixtures.CONFIG);
 

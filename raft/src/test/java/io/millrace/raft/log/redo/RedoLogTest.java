@@ -33,6 +33,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -147,6 +148,7 @@ class RedoLogTest {
     }
 
     @Test
+    @Tag("slow")
     void concurrentAppendsOfManyLogsSurviveACrash() throws Exception {
         List<SimulatedStorage> disks =
                 Stream.generate(SimulatedStorage::new).limit(4).toList();

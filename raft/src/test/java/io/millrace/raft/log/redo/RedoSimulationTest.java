@@ -18,6 +18,7 @@ import io.millrace.raft.log.table.LowerBound;
 import io.millrace.raft.log.table.ReplicaTable;
 import io.millrace.raft.log.table.RowKind;
 import io.millrace.raft.model.Entry;
+import io.millrace.testing.Scale;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -30,6 +31,7 @@ import java.util.concurrent.Executor;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -40,7 +42,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * is killed and files are cut, and the table must report each log that is now too short. A failure names its seed.
  */
 class RedoSimulationTest {
-    private static final int SEEDS = Integer.getInteger("millrace.redo.seeds", 600);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(3_000);
     private static final LogSettings SETTINGS = new LogSettings(8_000, 500, 1_024);
 
     /** Each log has its own disk, so a seed has the same result in any order of the flushes. */
@@ -70,10 +72,10 @@ class RedoSimulationTest {
     }
 
     @Test
+    @Tag("seeds")
     void durableEntriesSurviveAndTruncatedOnesStayAway() {
-        for (int seed = 0; seed < SEEDS; seed++) {
-            int current = seed;
-            assertThatCode(() -> new Simulation(current, Bug.NONE).run())
+        for (int seed : SEEDS) {
+            assertThatCode(() -> new Simulation(seed, Bug.NONE).run())
                     .as("seed %s", seed)
                     .doesNotThrowAnyException();
         }
@@ -81,6 +83,7 @@ class RedoSimulationTest {
 
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    @Tag("mutants")
     void findsPlantedBug(Bug bug) {
         assertThat(IntStream.range(0, 150).mapToObj(seed -> catchThrowable(() -> new Simulation(seed, bug).run())))
                 .anySatisfy(thrown ->

@@ -2,12 +2,14 @@ package io.millrace.raft.log.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.testing.Scale;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -16,8 +18,9 @@ class ChannelFileTest {
 
     /** Mixes buffered small writes and direct large writes at arbitrary positions, overwriting preallocated space. */
     @Test
+    @Tag("seeds")
     void readsBackWritesOfAnySize(@TempDir Path directory) throws IOException {
-        for (long seed = 0; seed < 20; seed++) {
+        for (int seed : Scale.CURRENT.seeds(200)) {
             Random random = new Random(seed);
             FileStorage storage = FileStorage.in(directory);
             ByteBuffer expected = ByteBuffer.allocate(8 << 20);

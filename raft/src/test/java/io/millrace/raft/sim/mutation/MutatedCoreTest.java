@@ -5,7 +5,7 @@ import static org.assertj.core.api.SoftAssertions.assertSoftly;
 
 import io.millrace.raft.sim.ViolationSearch;
 import io.millrace.raft.sim.mutation.MutatedSources.Patch;
-import io.millrace.testing.Rotation;
+import io.millrace.testing.Scale;
 import java.io.IOException;
 import java.lang.reflect.Method;
 import java.util.List;
@@ -23,7 +23,7 @@ class MutatedCoreTest {
     private static final int STEPS = 4_000;
 
     /** A mutant counts as detected only within this many seeds. */
-    private static final int SEEDS = Integer.getInteger("sim.bugs.seeds", 2_000);
+    private static final int SEEDS = 2_000;
 
     private static final String CORE = "io.millrace.raft.core.RaftCore";
     private static final String STATE = "io.millrace.raft.core.RaftState";
@@ -265,12 +265,11 @@ class MutatedCoreTest {
                         .doesNotThrowAnyException()));
     }
 
-    static final List<Mutant> SELECTED_MUTANTS = Rotation.CURRENT.select(MUTANTS);
+    static final List<Mutant> SELECTED_MUTANTS = Scale.CURRENT.sample(MUTANTS);
 
-    @Tag("soak")
     @ParameterizedTest(name = "{0}")
     @FieldSource("SELECTED_MUTANTS")
-    @Tag("rotated")
+    @Tag("mutants")
     void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
         ClassLoader mutated = MutatedSources.with(mutant.patches());
         Method findViolation = mutated.loadClass(ViolationSearch.class.getName())

@@ -3,7 +3,7 @@ package io.millrace.raft.sim.mutation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.raft.sim.ViolationSearch;
-import io.millrace.testing.Rotation;
+import io.millrace.testing.Scale;
 import java.io.IOException;
 import java.util.List;
 import java.util.stream.Stream;
@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.FieldSource;
 @Tag("slow")
 class MutatedRuntimeTest {
     private static final int STEPS = 4_000;
-    private static final int SEEDS = Integer.getInteger("sim.bugs.seeds", 2_000);
+    private static final int SEEDS = 2_000;
 
     private static final String MEMBER = "io.millrace.raft.runtime.RaftMember";
     private static final String APPENDER = "io.millrace.raft.runtime.LogAppender";
@@ -96,7 +96,7 @@ class MutatedRuntimeTest {
 
     static final List<Mutant> MUTANTS =
             Stream.concat(USER_VISIBLE_MUTANTS.stream(), OTHER_MUTANTS.stream()).toList();
-    static final List<Mutant> SELECTED_MUTANTS = Rotation.CURRENT.select(MUTANTS);
+    static final List<Mutant> SELECTED_MUTANTS = Scale.CURRENT.sample(MUTANTS);
 
     @ParameterizedTest(name = "{0}")
     @FieldSource("MUTANTS")
@@ -106,7 +106,7 @@ class MutatedRuntimeTest {
 
     @ParameterizedTest(name = "{0}")
     @FieldSource("SELECTED_MUTANTS")
-    @Tag("rotated")
+    @Tag("mutants")
     void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
         Class<?> search = MutatedSources.with(mutant.patches()).loadClass(ViolationSearch.class.getName());
         assertDetected(mutant, search, "findViolation");

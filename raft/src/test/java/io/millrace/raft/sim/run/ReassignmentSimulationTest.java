@@ -8,6 +8,8 @@ import io.millrace.raft.sim.SimulatedCluster;
 import io.millrace.raft.sim.environment.Fault;
 import io.millrace.raft.sim.model.HashingStateMachine;
 import io.millrace.raft.sim.model.Scenario;
+import io.millrace.testing.Scale;
+import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -17,12 +19,12 @@ import org.junit.jupiter.api.Test;
  * and each group must finally reach its target members.
  */
 class ReassignmentSimulationTest {
-    private static final long SEEDS = Long.getLong("sim.reassignment.seeds", 80);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(400, 77);
     private static final long EVENTS = 6_000;
     private static final int THREADS = 2;
 
     @Test
-    @Tag("rotated")
+    @Tag("seeds")
     void groupsReachTheirTargetMembers() throws InterruptedException {
         Simulation simulation = new Simulation(
                 seed -> new SimulatedCluster(
@@ -30,13 +32,13 @@ class ReassignmentSimulationTest {
                         ModelBehavior.CORRECT,
                         Set.of(),
                         HashingStateMachine::new),
-                1,
+                SEEDS.stream().mapToLong(Integer::longValue),
                 EVENTS);
-        assertThat(simulation.run(SEEDS, THREADS, () -> false).map(Simulation.Failure::cause))
+        assertThat(simulation.run(THREADS, () -> false).map(Simulation.Failure::cause))
                 .isEmpty();
         System.out.println(
                 simulation.<String>totals(totals -> totals.faults.toMap().toString()));
         assertThat(simulation.<Long>totals(totals -> totals.faults.toMap().getOrDefault(Fault.MEMBERSHIP_CHANGED, 0L)))
-                .isGreaterThan(SEEDS);
+                .isGreaterThan(SEEDS.size());
     }
 }

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.function.BooleanSupplier;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.ArgGroup;
@@ -100,9 +101,9 @@ public final class SimulateCommand implements Callable<Integer> {
         BooleanSupplier isTimeUp = () -> System.nanoTime() - endNanos >= 0 && endNanos != Long.MAX_VALUE;
 
         PrintWriter out = spec.commandLine().getOut();
-        Simulation simulation = new Simulation(SimulatedCluster::new, first, steps);
+        Simulation simulation = new Simulation(SimulatedCluster::new, LongStream.rangeClosed(first, last), steps);
         Thread progress = showProgress(simulation, startNanos);
-        Optional<Simulation.Failure> failure = simulation.run(last, threads, isTimeUp);
+        Optional<Simulation.Failure> failure = simulation.run(threads, isTimeUp);
         progress.interrupt();
         progress.join();
 

@@ -5,12 +5,13 @@ import io.millrace.raft.sim.environment.FaultCounts;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.PrimitiveIterator;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongFunction;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
-/** Runs consecutive seeds to completion on several threads, until a limit is reached or a seed fails. */
+/** Runs seeds to completion on several threads, until a limit is reached or a seed fails. */
 public final class Simulation {
     /** Statistics over all completed seeds. */
     public static final class Totals {
@@ -41,7 +42,7 @@ public final class Simulation {
 
     private final LongFunction<SimulatedCluster> clusters;
     private final long steps;
-    private final AtomicLong nextSeed;
+    private final PrimitiveIterator.OfLong seeds;
     private final Totals totals = new Totals();
     private @Nullable Failure failure;
     private volatile boolean stopped;
@@ -52,22 +53,22 @@ public final class Simulation {
      * @param clusters creates the cluster for a seed
      * @param steps the number of events before the faults end
      */
-    public Simulation(LongFunction<SimulatedCluster> clusters, long firstSeed, long steps) {
+    public Simulation(LongFunction<SimulatedCluster> clusters, LongStream seeds, long steps) {
         this.clusters = clusters;
-        this.nextSeed = new AtomicLong(firstSeed);
+        this.seeds = seeds.iterator();
         this.steps = steps;
     }
 
     /**
-     * Runs seeds until {@code lastSeed} is done, {@code shouldStop} returns true, or a seed fails. Seeds in progress are
+     * Runs seeds until all are done, {@code shouldStop} returns true, or a seed fails. Seeds in progress are
      * completed.
      *
      * @return the failure with the lowest seed, if any
      */
-    public Optional<Failure> run(long lastSeed, int threads, BooleanSupplier shouldStop) throws InterruptedException {
+    public Optional<Failure> run(int threads, BooleanSupplier shouldStop) throws InterruptedException {
         List<Thread> workers = new ArrayList<>();
         for (int i = 0; i < threads; i++) {
-            Thread worker = new Thread(() -> work(lastSeed, shouldStop), "simulation-" + i);
+            Thread worker = new Thread(() -> work(shouldStop), "simulation-" + i);
             worker.setDaemon(true);
             worker.start();
             workers.add(worker);
@@ -80,11 +81,14 @@ public final class Simulation {
         }
     }
 
-    private void work(long lastSeed, BooleanSupplier shouldStop) {
+    private void work(BooleanSupplier shouldStop) {
         while (!stopped && !shouldStop.getAsBoolean()) {
-            long seed = nextSeed.getAndIncrement();
-            if (seed > lastSeed) {
-                return;
+            long seed;
+            synchronized (seeds) {
+                if (!seeds.hasNext()) {
+                    return;
+                }
+                seed = seeds.nextLong();
             }
             try {
                 SimulatedCluster cluster = clusters.apply(seed);

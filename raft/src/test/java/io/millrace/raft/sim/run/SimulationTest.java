@@ -3,27 +3,24 @@ package io.millrace.raft.sim.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.raft.sim.SimulatedCluster;
-import io.millrace.testing.Rotation;
+import io.millrace.testing.Scale;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks that a Raft group satisfies all properties under random faults. */
 class SimulationTest {
     private static final long STEPS = 10_000;
-    private static final int ALL_SEEDS = Integer.getInteger("sim.seeds", 800);
-    private static final long FIRST = 1L + Rotation.CURRENT.offset(ALL_SEEDS);
-    private static final long SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(800);
     private static final int THREADS = Math.min(2, Runtime.getRuntime().availableProcessors());
 
     @Test
-    @Tag("rotated")
+    @Tag("seeds")
     void everySeedSatisfiesAllPropertiesAndRecovers() throws InterruptedException {
-        Long only = Long.getLong("sim.seed");
-        long first = only == null ? FIRST : only;
-        long last = only == null ? FIRST + SEEDS - 1 : only;
         long startNanos = System.nanoTime();
-        Simulation simulation = new Simulation(SimulatedCluster::new, first, STEPS);
-        simulation.run(last, THREADS, () -> false).ifPresent(failure -> {
+        Simulation simulation =
+                new Simulation(SimulatedCluster::new, SEEDS.stream().mapToLong(Integer::longValue), STEPS);
+        simulation.run(THREADS, () -> false).ifPresent(failure -> {
             throw new AssertionError("seed " + failure.seed(), failure.cause());
         });
         double seconds = (System.nanoTime() - startNanos) / 1e9;
@@ -48,8 +45,10 @@ class SimulationTest {
     }
 
     @Test
+    @Tag("seeds")
+    @Tag("slow")
     void sameSeedGivesSameHistory() {
-        for (long seed = 1; seed <= 12; seed++) {
+        for (int seed : Scale.CURRENT.seeds(120)) {
             assertThat(historyOf(seed)).as("seed %s", seed).isEqualTo(historyOf(seed));
         }
         assertThat(historyOf(1)).isNotEqualTo(historyOf(2));

@@ -53,11 +53,10 @@ import org.junit.jupiter.api.io.TempDir;
  * Attacks that must not stop a broker from serving honest clients. All tests share one cluster. After each of them, the
  * brokers must be alive, their memory and sockets must be released, and their logs must have grown by only a few lines.
  */
-@Tag("slow")
 @Order(5) // long tests start early; see junit-platform.properties
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@Tag("long-2")
+@Tag("full")
 class AttackTest {
     private static final String GET_METADATA = "ClusterService/GetMetadata";
     private static final String OTHER_CLUSTER = "another-cluster";

@@ -61,10 +61,9 @@ import org.junit.jupiter.api.io.TempDir;
  * Attacks by valid users on one secure broker with a 1 GiB heap. Each user has all rights on its own name prefix. A
  * {@link Bystander} must succeed throughout.
  */
-@Tag("slow")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @SuppressWarnings("NullAway.Init")
-@Tag("long-3")
+@Tag("slow")
 class TenantIsolationTest {
     private static final String PASSWORD = "the password of a test";
     private static final String COSTLY_FILTER = "key.matches(r'" + "\\pL?".repeat(450) + "!')";

@@ -33,10 +33,8 @@ import org.junit.jupiter.api.io.TempDir;
  * decommissioned, and the controller's broker is killed during the drain. Then a broker is lost permanently, then the
  * metadata quorum, and finally all brokers but one. Records are produced throughout, except in the last phase.
  */
-@Tag("slow")
-@Tag("soak")
 @Order(Integer.MAX_VALUE) // long tests start early; see junit-platform.properties
-@Tag("long-4")
+@Tag("full")
 class LostBrokersTest {
     private static final int PARTITIONS = 6;
     private static final int RECORDS_PER_SECOND = 200;

@@ -159,7 +159,7 @@ class PartialFailureTest {
     }
 
     @Test
-    @Tag("long-4")
+    @Tag("full")
     void threeOfFiveSecureBrokersWorkAcrossACutLink(@TempDir Path directory) throws Exception {
         try (ProxiedCluster network = new ProxiedCluster(directory, 5, true, id -> "")) {
             ProcessCluster cluster = network.brokers();

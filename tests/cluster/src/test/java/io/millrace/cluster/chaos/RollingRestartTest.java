@@ -31,10 +31,8 @@ import org.junit.jupiter.api.io.TempDir;
  * Restarts all three brokers one at a time while records are produced and consumed, as an operator does for an upgrade
  * or a configuration change.
  */
-@Tag("slow")
-@Tag("soak")
 @Order(Integer.MAX_VALUE - 1) // long tests start early; see junit-platform.properties
-@Tag("long-2")
+@Tag("full")
 class RollingRestartTest {
     private static final int PARTITIONS = 12;
     private static final int RECORDS_PER_SECOND = 600;

@@ -17,7 +17,7 @@ import io.millrace.node.storage.StartupException;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.testing.Await;
-import io.millrace.testing.Rotation;
+import io.millrace.testing.Scale;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.http.HttpResponse;
@@ -63,9 +63,9 @@ import org.junit.jupiter.params.provider.MethodSource;
  *   <li>The intact broker 1 starts. All records must be there, and the cluster must become healthy by itself.
  * </ol>
  *
- * <p>The first step runs once, with real processes, and each test starts from a copy of its directories. The cases
- * that affect the whole broker take turns: {@code -Ddamage.rotation=1/1} runs all, and {@code -Ddamage=REGEX} filters
- * them.
+ * <p>The first step runs once, with real processes, and each test starts from a copy of its directories. Of the cases
+ * that affect the whole broker, only a sample runs. {@code -Dsim.scale=100} runs all, and {@code -Ddamage=REGEX}
+ * filters them.
  * With {@code -Ddamage.passive=true}, the damaged partitions are passive at the crash.
  */
 @Order(3) // long tests start early; see junit-platform.properties
@@ -89,7 +89,7 @@ class DamagedFilesTest {
         }
     }
 
-    /** The cases that once lost records or hung. They run in every rotation. */
+    /** The cases that once lost records or hung. They run at every scale. */
     private static final List<Case> REGRESSIONS = List.of(
             new Case(FileKind.REDO_LOG, FileDamage.DELETED),
             new Case(FileKind.NEWEST_METADATA_SEGMENT, FileDamage.OLDER_COPY),
@@ -115,10 +115,8 @@ class DamagedFilesTest {
     static Stream<Case> brokerCases() {
         List<Case> all =
                 new ArrayList<>(cases(kind -> !kind.belongsToPartition()).toList());
-        Collections.shuffle(all, new Random(1)); // so that each rotation has several kinds
-        return Stream.concat(
-                        REGRESSIONS.stream(),
-                        Rotation.parse(System.getProperty("damage.rotation", "1/16")).select(all).stream())
+        Collections.shuffle(all, new Random(1)); // so that a sample has several kinds
+        return Stream.concat(REGRESSIONS.stream(), Scale.CURRENT.sample(all).stream())
                 .distinct()
                 .filter(each -> each.toString().matches(System.getProperty("damage", ".*")));
     }

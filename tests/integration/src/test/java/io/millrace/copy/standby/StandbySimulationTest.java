@@ -8,6 +8,7 @@ import io.millrace.partition.producer.Seal;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.sim.mutation.MutatedSources;
 import io.millrace.raft.sim.mutation.MutatedSources.Patch;
+import io.millrace.testing.Scale;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -20,7 +21,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs the simulation of the switches, and checks that it finds bugs that are planted in their real sources. */
 class StandbySimulationTest {
-    private static final long SEEDS = Long.getLong("sim.standby.seeds", 1_500);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(10_000);
     private static final String SWITCHOVER = Switchover.class.getName();
 
     static final List<Patch> BUGS = List.of(
@@ -43,19 +44,21 @@ class StandbySimulationTest {
             new Patch(Lineage.class.getName(), "+ standby.epoch()", ""));
 
     @Test
+    @Tag("seeds")
     void noSequenceOfKilledAndConcurrentCommandsLosesARecord() {
-        assertThat(StandbySimulation.findViolation(Long.getLong("sim.standby.from", 0), SEEDS))
-                .isEmpty();
+        for (int seed : SEEDS) {
+            assertThat(StandbySimulation.findViolation(seed, 1)).isEmpty();
+        }
     }
 
-    @Tag("slow")
+    @Tag("mutants")
     @ParameterizedTest
     @FieldSource("BUGS")
     void aPlantedBugIsFound(Patch bug) throws Exception {
         Object found = MutatedSources.with(List.of(bug))
                 .loadClass(StandbySimulation.class.getName())
                 .getMethod("findViolation", long.class, long.class)
-                .invoke(null, 0, SEEDS);
+                .invoke(null, 0, 1_500);
         assertThat(found).asString().startsWith("seed ");
     }
 

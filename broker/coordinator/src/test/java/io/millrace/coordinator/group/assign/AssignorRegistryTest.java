@@ -22,6 +22,7 @@ import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.constraints.IntRange;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -148,6 +149,7 @@ class AssignorRegistryTest {
     /** An algorithm that scans all partitions for each move would take hours here. */
     @Test
     @Timeout(120)
+    @Tag("slow")
     void rebalanceScalesToVeryManyPartitions() {
         SortedMap<PartitionKey, Set<String>> partitions = new TreeMap<>();
         IntStream.range(0, 200_000).forEach(i -> partitions.put(new PartitionKey(i % 3, i), Set.of(RACKS.get(i % 2))));
@@ -283,6 +285,7 @@ class AssignorRegistryTest {
 
     /** Without a limit, this takes over 100 million visits and ends almost balanced. */
     @Example
+    @net.jqwik.api.Tag("slow")
     void stickyLimitsItsWorkOnUnevenSubscriptionsAndStillAssignsEverything() {
         Random random = new Random(1);
         SortedMap<PartitionKey, Set<String>> partitions = new TreeMap<>();

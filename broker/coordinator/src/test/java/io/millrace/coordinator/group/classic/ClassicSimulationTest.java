@@ -4,18 +4,23 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import io.millrace.testing.Scale;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 class ClassicSimulationTest {
-    private static final int SEEDS = Integer.getInteger("sim.classic.seeds", 100);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(1_000);
 
     /** Guards against lost members and truncated assignments in concurrent rebalances (Kafka pitfall 18). */
     @Test
+    @Tag("seeds")
     void concurrentRebalancesAndFailoversKeepAssignmentsCompleteAndExclusive() {
         int generations = runSeeds(SEEDS, ClassicBug.NONE);
-        assertTrue(generations > 5 * SEEDS, "only " + generations + " generations received an assignment");
+        assertTrue(generations > 5 * SEEDS.size(), "only " + generations + " generations received an assignment");
     }
 
     @Test
@@ -28,14 +33,17 @@ class ClassicSimulationTest {
 
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    @Tag("mutants")
     void aPlantedBugIsCaught(ClassicBug bug) {
-        AssertionError caught = assertThrows(AssertionError.class, () -> runSeeds(300, bug));
+        AssertionError caught = assertThrows(
+                AssertionError.class,
+                () -> runSeeds(IntStream.range(0, 300).boxed().toList(), bug));
         System.out.println(bug + ": " + caught.getMessage());
     }
 
-    private static int runSeeds(int seeds, ClassicBug bug) {
+    private static int runSeeds(List<Integer> seeds, ClassicBug bug) {
         int generations = 0;
-        for (int seed = 0; seed < seeds; seed++) {
+        for (int seed : seeds) {
             try {
                 generations += new ClassicSimulation(seed, bug).run();
             } catch (AssertionError e) {

@@ -2,6 +2,7 @@ package io.millrace.coordinator.group.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
@@ -72,6 +73,7 @@ class GroupAgeingTest {
 
     /** The coordinator moves every 50 minutes, and is down for most of the time in between. */
     @Test
+    @Tag("slow")
     void stateExpiresOnTimeAndLevelsOff() {
         commit("live", OLD, "old");
         commit("live", NEW, "new");

@@ -3,7 +3,8 @@ package io.millrace.coordinator.group.state;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.coordinator.group.state.SimulatedMembers.Protocol;
-import io.millrace.testing.Rotation;
+import io.millrace.testing.Scale;
+import java.util.List;
 import java.util.OptionalLong;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
@@ -11,23 +12,20 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Runs many random schedules. A failure reports its seed, which {@code new GroupSimulation(seed,
- * InjectedBug.NONE, protocol).run(STEPS)} replays.
+ * Runs many random schedules. A failure reports its seed, which {@code -Dsim.seed} replays.
  */
 class GroupSimulationTest {
     private static final int STEPS = 4_000;
-    private static final int ALL_SEEDS = Integer.getInteger("sim.groups.seeds", 200);
-    private static final long FIRST = 1L + Rotation.CURRENT.offset(ALL_SEEDS);
-    private static final int SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(200);
 
     @ParameterizedTest
     @EnumSource
-    @Tag("rotated")
+    @Tag("seeds")
     void partitionsHaveOneOwnerAndOffsetsAdvanceUnderFaults(Protocol protocol) {
         int rebalances = 0;
         int failovers = 0;
         int commits = 0;
-        for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
+        for (int seed : SEEDS) {
             GroupSimulation simulation = new GroupSimulation(seed, InjectedBug.NONE, protocol);
             try {
                 // Kafka consumers send more messages, so they need more steps for as many rebalances.
@@ -39,15 +37,14 @@ class GroupSimulationTest {
             failovers += simulation.failovers;
             commits += simulation.members.commits;
         }
-        // Check that the runs exercised enough events to be meaningful.
-        assertThat(rebalances).isGreaterThan(10 * SEEDS);
-        assertThat(failovers).isGreaterThan(2 * SEEDS);
-        assertThat(commits).isGreaterThan(50 * SEEDS);
+        if (Scale.CURRENT.hasManySeeds()) { // Check that the runs exercised enough events to be meaningful.
+assertThat(rebalances).isGreaterThan(10 * SEEDS.size()); assertThat(failovers).isGreaterThan(2 * SEEDS.size()); assertThat(commits).isGreaterThan(50 * SEEDS.size()); }
     }
 
     /** The rarest bug appears in about one of 100 seeds, so many more are tried. The search stops at the first hit. */
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    @Tag("mutants")
     void everyInjectedBugIsDetected(InjectedBug bug) {
         assertDetected(bug, Protocol.MILLRACE);
     }
@@ -61,12 +58,13 @@ class GroupSimulationTest {
                 "APPLIES_STALE_COMMITS",
                 "WRITES_WHEN_DEPOSED"
             })
+    @Tag("mutants")
     void injectedBugIsDetectedWithKafkaConsumers(InjectedBug bug) {
         assertDetected(bug, Protocol.KIP_848);
     }
 
     private static void assertDetected(InjectedBug bug, Protocol protocol) {
-        OptionalLong found = LongStream.rangeClosed(1, 10L * ALL_SEEDS)
+        OptionalLong found = LongStream.rangeClosed(1, 2_000)
                 .filter(seed -> violatesInvariant(seed, bug, protocol))
                 .findFirst();
 

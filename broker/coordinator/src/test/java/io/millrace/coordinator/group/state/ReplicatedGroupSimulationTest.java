@@ -2,7 +2,8 @@ package io.millrace.coordinator.group.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.testing.Rotation;
+import io.millrace.testing.Scale;
+import java.util.List;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -11,17 +12,15 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 class ReplicatedGroupSimulationTest {
     private static final int EVENTS = 20_000;
-    private static final int ALL_SEEDS = Integer.getInteger("sim.groups.raft.seeds", 40);
-    private static final long FIRST = 1L + Rotation.CURRENT.offset(ALL_SEEDS);
-    private static final int SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(100);
 
     @Test
-    @Tag("rotated")
+    @Tag("seeds")
     void partitionsHaveOneOwnerAndOffsetsAdvanceUnderBrokerFaults() {
         int rebalances = 0;
         int coordinators = 0;
         int commits = 0;
-        for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
+        for (int seed : SEEDS) {
             ReplicatedGroupSimulation simulation = new ReplicatedGroupSimulation(seed, InjectedBug.NONE);
             try {
                 simulation.run(EVENTS);
@@ -34,15 +33,16 @@ class ReplicatedGroupSimulationTest {
         }
         System.out.printf(
                 "%d seeds, %d coordinators, %d new assignments, %d commits%n",
-                SEEDS, coordinators, rebalances, commits);
+                SEEDS.size(), coordinators, rebalances, commits);
         // Check that the runs exercised enough events to be meaningful.
-        assertThat(rebalances).isGreaterThan(3 * SEEDS);
-        assertThat(coordinators).isGreaterThan(3 * SEEDS);
-        assertThat(commits).isGreaterThan(50 * SEEDS);
+        assertThat(rebalances).isGreaterThan(3 * SEEDS.size());
+        assertThat(coordinators).isGreaterThan(3 * SEEDS.size());
+        assertThat(commits).isGreaterThan(50 * SEEDS.size());
     }
 
     @ParameterizedTest
     @EnumSource(names = {"RESPONDS_BEFORE_COMMIT", "DOES_NOT_WAIT_FOR_OWNERS", "APPLIES_STALE_COMMITS"})
+    @Tag("mutants")
     void injectedBugIsDetected(InjectedBug bug) {
         assertThat(LongStream.rangeClosed(1, 200).anyMatch(seed -> violatesInvariant(seed, bug)))
                 .isTrue();

@@ -21,6 +21,7 @@ import io.millrace.coordinator.simulation.SimulatedCoordinator;
 import io.millrace.coordinator.simulation.SimulatedNetwork;
 import io.millrace.protocol.v1.RegisterSchemaRequest;
 import io.millrace.protocol.v1.SchemaConfig.Mode;
+import io.millrace.testing.Scale;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -33,6 +34,7 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -55,10 +57,11 @@ class SchemaSimulationTest {
     }
 
     @Test
+    @Tag("seeds")
     void invariantsHold() {
         int conflicts = 0;
         int failovers = 0;
-        for (int seed = 0; seed < Integer.getInteger("sim.schema.seeds", 30); seed++) {
+        for (int seed : Scale.CURRENT.seeds(300)) {
             Simulation simulation = new Simulation(seed, Bug.NONE);
             assertThatCode(simulation::run).as("seed %d", seed).doesNotThrowAnyException();
             conflicts += simulation.conflicts;

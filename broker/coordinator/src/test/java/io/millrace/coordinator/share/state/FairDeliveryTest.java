@@ -27,6 +27,7 @@ import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -180,6 +181,7 @@ class FairDeliveryTest {
 
     @ParameterizedTest
     @CsvSource({"10,tenant,none", "160000,tenant,none", "1000,tenant,key", "1,'',none", "1,'',key"})
+    @Tag("slow")
     void retriesWithALongBackoffHideNothing(int tenants, String fairnessKey, String ordering) {
         limits = ShareLimits.DEFAULT;
         produce(0, 160_000, i -> new Job(0, "t" + i % tenants, i + 1));
@@ -296,6 +298,7 @@ class FairDeliveryTest {
     }
 
     @Test
+    @Tag("slow")
     void millionTenantsTakeBoundedMemoryAndHideNoUrgentMessage() {
         limits = ShareLimits.DEFAULT;
         produce(0, 1_000_000, i -> new Job(0, "t" + i, 0));

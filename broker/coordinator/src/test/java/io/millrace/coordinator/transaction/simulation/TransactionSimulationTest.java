@@ -2,7 +2,7 @@ package io.millrace.coordinator.transaction.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.testing.Rotation;
+import io.millrace.testing.Scale;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -10,28 +10,23 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 class TransactionSimulationTest {
-    private static final int ALL_SEEDS = Integer.getInteger("sim.transactions.seeds", 50);
-    private static final int FROM = Integer.getInteger("sim.transactions.from", 0) + Rotation.CURRENT.offset(ALL_SEEDS);
-    private static final int SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(2_000);
 
     @Test
-    @Tag("rotated")
+    @Tag("seeds")
     void transactionsAreAtomicIsolatedAndNeverHang() {
         long commits = 0;
         long aborts = 0;
         int timeouts = 0;
         int failovers = 0;
         int truncations = 0;
-        for (int seed = FROM; seed < FROM + SEEDS; seed++) {
+        for (int seed : SEEDS) {
             TransactionSimulation simulation = new TransactionSimulation(seed, TransactionBug.NONE);
             try {
                 simulation.run();
             } catch (RuntimeException e) {
                 simulation.network.lastEvents().forEach(System.out::println);
-                throw new AssertionError(
-                        e.getMessage() + "; replay with -Dsim.transactions.from=" + seed
-                                + " -Dsim.transactions.seeds=1",
-                        e);
+                throw new AssertionError(e.getMessage() + "; replay with -Dsim.seed=" + seed, e);
             }
             commits += simulation.count(TransactionChecker.Outcome.COMMITTED);
             aborts += simulation.count(TransactionChecker.Outcome.ABORTED);
@@ -43,10 +38,10 @@ class TransactionSimulationTest {
         }
         System.out.printf(
                 "%d seeds: %d commits, %d aborts, %d timeouts, %d coordinator failovers, %d truncations%n",
-                SEEDS, commits, aborts, timeouts, failovers, truncations);
-        if (SEEDS >= 20) { // check that the runs exercised enough events to be meaningful
+                SEEDS.size(), commits, aborts, timeouts, failovers, truncations);
+        if (Scale.CURRENT.hasManySeeds()) { // check that the runs exercised enough events to be meaningful
             assertThat(List.of(commits / 20, aborts / 10, timeouts / 2L, failovers / 5L, truncations / 2L))
-                    .allMatch(count -> count > SEEDS);
+                    .allMatch(count -> count > SEEDS.size());
         }
     }
 
@@ -61,6 +56,7 @@ class TransactionSimulationTest {
 
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    @Tag("mutants")
     void aPlantedBugIsCaught(TransactionBug bug) {
         for (int seed = 0; seed < 3_000; seed++) {
             try {

@@ -3,6 +3,7 @@ package io.millrace.node.cluster.membership;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.testing.Scale;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
@@ -10,12 +11,14 @@ import java.util.function.BinaryOperator;
 import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A detached rack rejoins Akka. With {@code -Dsim.scale=full}, it has 33 of 100 brokers, with 100,000 partitions. */
+/** A detached rack rejoins Akka. With {@code -Dsim.scale=100}, it has 33 of 100 brokers, with 100,000 partitions. */
+@Tag("slow")
 class MembershipScaleTest {
     private static final int SMALL = 13;
-    private static final int SIZE = "full".equals(System.getProperty("sim.scale")) ? 100 : SMALL;
+    private static final int SIZE = Scale.CURRENT.isFull() ? 100 : SMALL;
     private static final int TARGET_SECONDS = 120;
     private static final IntPredicate RACK = id -> id % 3 == 0;
     private static final int NONE = -1;

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.millrace.controller.metadata.MemberDecisions;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.node.cluster.membership.MembershipRules.Plan;
+import io.millrace.testing.Scale;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
@@ -18,8 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class MembershipSimulationTest {
-    private static final long FIRST_SEED = Long.getLong("sim.membership.from", 0);
-    private static final int SEEDS = Integer.getInteger("sim.membership.seeds", 40);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(200);
 
     private final SimulatedMembership cluster = new SimulatedMembership(3, new Random(1));
 
@@ -28,12 +28,13 @@ class MembershipSimulationTest {
     }
 
     @Test
-    @Tag("rotated")
+    @Tag("seeds")
     void anyConnectedMajorityMakesProgressUnderFrozenFaults() {
-        LongStream.range(FIRST_SEED, FIRST_SEED + SEEDS).forEach(seed -> simulate(seed, plan -> plan));
+        SEEDS.forEach(seed -> simulate(seed, plan -> plan));
     }
 
     @Test
+    @Tag("mutants")
     void plantedBugsAreDetected() {
         List<UnaryOperator<Plan>> bugs = List.of(
                 plan -> new Plan(plan.unreachable(), List.of(), plan.join(), plan.proposal(), plan.restart()),
@@ -66,7 +67,7 @@ class MembershipSimulationTest {
             world.run(random.nextInt(random.nextBoolean() ? 1_000 : 8_000));
             changeFaults(world, size, random);
         }
-        String replay = "-Dsim.membership.from=" + seed + " -Dsim.membership.seeds=1";
+        String replay = "-Dsim.seed=" + seed;
         world.run(2_000); // until the last fault is detected
         world.restarts.clear();
         if (!world.silent.isEmpty() || !world.cutLinks.isEmpty()) {
@@ -133,6 +134,7 @@ class MembershipSimulationTest {
     }
 
     @Test
+    @Tag("slow")
     void starvedBrokerIsNotDetachedAtTheFirstStart() {
         for (int seed = 0; seed < 100; seed++) {
             Random random = new Random(seed);
@@ -179,6 +181,7 @@ class MembershipSimulationTest {
 
     @ParameterizedTest
     @ValueSource(ints = {3_000, 15_000, 45_000})
+    @Tag("slow")
     void flappingControllerRestartsOnce(int periodMillis) {
         int flapping = controller();
         cluster.requestIsWaiting = true;
@@ -230,6 +233,7 @@ class MembershipSimulationTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    @Tag("slow")
     void pauseDuringAJoinDetachesNoBroker(boolean allRestart) {
         for (int seed = 0; seed < 100; seed++) {
             Random random = new Random(seed);

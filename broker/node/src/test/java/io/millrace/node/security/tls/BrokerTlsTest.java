@@ -50,6 +50,7 @@ import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedClass;
@@ -59,6 +60,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 @ParameterizedClass
 @ValueSource(strings = {"auto", "jdk"})
+@Tag("slow")
 class BrokerTlsTest {
     private static final CertificateAuthority OTHER_CA = CertificateAuthority.create("other", Duration.ofDays(200));
     private static final int BUFFER_BYTES = 1 << 16;

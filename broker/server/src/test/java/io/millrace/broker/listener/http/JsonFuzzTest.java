@@ -3,6 +3,7 @@ package io.millrace.broker.listener.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import org.junit.jupiter.api.Tag;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import com.google.protobuf.Message;
 import io.millrace.node.error.ApiException;
@@ -16,6 +17,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** A fuzz target for the bodies of the JSON actions. Any input must be parsed or fail with INVALID_REQUEST. */
+@Tag("slow")
 class JsonFuzzTest {
     private static final List<Message> REQUESTS = List.of(
             CreateTopicRequest.getDefaultInstance(),

@@ -37,6 +37,7 @@ import java.util.stream.Collectors;
 import javax.net.SocketFactory;
 import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -44,6 +45,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the checks and limits of the HTTP port over real sockets, with a route that accepts everything. */
+@Tag("slow")
 class ManagementServerTest {
     private static final BrokerSettings SETTINGS = SettingsLoader.load(
             Optional.empty(),

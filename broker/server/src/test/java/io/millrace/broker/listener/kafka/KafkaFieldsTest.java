@@ -2,6 +2,7 @@ package io.millrace.broker.listener.kafka;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
@@ -24,6 +25,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 /** Finds the fields of Kafka's messages that no handler reads or sets. The reference must give a reason for each. */
+@Tag("slow")
 class KafkaFieldsTest {
     private static final Pattern MESSAGE = Pattern.compile(".*\\.common\\.message\\.(\\w+)RequestData");
     private static final Pattern LISTED = Pattern.compile("`(\\w+(?:Request|Response)\\.\\w+)`");

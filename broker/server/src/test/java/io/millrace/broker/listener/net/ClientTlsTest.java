@@ -32,6 +32,7 @@ import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLEngine;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedClass;
@@ -41,6 +42,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests TLS on the client port with in-memory channels and virtual time. */
 @ParameterizedClass
 @ValueSource(strings = {"auto", "jdk"})
+@Tag("slow")
 class ClientTlsTest implements ClientProtocol {
     private static final int MEMORY_BYTES = 40_000;
     private static final String TLS_13 = "TLSv1.3";

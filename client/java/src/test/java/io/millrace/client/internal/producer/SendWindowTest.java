@@ -25,6 +25,7 @@ import java.util.Random;
 import java.util.Set;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -221,6 +222,7 @@ class SendWindowTest {
      * be in order. No batch may fail with a sequence error.
      */
     @Property(tries = 2_000)
+    @Tag("slow")
     void batchesAreWrittenAtMostOnceAndInOrderUnderNetworkFaults(@ForAll long seed) {
         FaultyNetworkSimulation run = new FaultyNetworkSimulation(new Random(seed), 40);
         run.runToCompletion();

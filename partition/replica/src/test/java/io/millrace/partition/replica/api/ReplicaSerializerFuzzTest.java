@@ -2,6 +2,7 @@ package io.millrace.partition.replica.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import akka.actor.ExtendedActorSystem;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.typed.javadsl.Adapter;
@@ -12,6 +13,7 @@ import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 
+@Tag("slow")
 class ReplicaSerializerFuzzTest {
     private static final List<String> MANIFESTS =
             List.of("O p ph f2 fa o2 s t rt rtn c rc rp2 rp3 rs rf ro2 rn rr rl ru rd ri rx".split(" ", -1));

@@ -14,7 +14,7 @@ import io.millrace.raft.sim.model.Scenario;
 import io.millrace.raft.sim.model.SimulationFailure;
 import io.millrace.raft.sim.mutation.Mutant;
 import io.millrace.raft.sim.mutation.MutatedSources;
-import io.millrace.testing.Rotation;
+import io.millrace.testing.Scale;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -30,8 +30,7 @@ import org.junit.jupiter.params.provider.FieldSource;
  * planted bugs.
  */
 public class CompactionSimulationTest {
-    private static final long FIRST_SEED = Long.getLong("sim.compaction.from", 1);
-    private static final long SEEDS = Long.getLong("sim.compaction.seeds", 12);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(60);
     private static final long SEARCH_SEEDS = 300;
     private static final long STEPS = 10_000;
 
@@ -100,25 +99,29 @@ public class CompactionSimulationTest {
     }
 
     @Test
-    @Tag("rotated")
+    @Tag("seeds")
     void everyReplicaKeepsTheStateOfTheCommittedRecords() {
         FaultCounts counts = new FaultCounts();
-        for (long seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+        for (int seed : SEEDS) {
             counts.add(run(new Compacting(), seed).faults());
         }
         System.out.println(counts.toMap());
-        assertThat(counts.toMap())
-                .containsKeys(Fault.LOG_CLEANED, Fault.CLEANING_ABANDONED, Fault.COMPACTED_LOG_RECEIVED, Fault.REBUILT);
+        if (Scale.CURRENT.hasManySeeds()) {
+            assertThat(counts.toMap())
+                    .containsKeys(
+                            Fault.LOG_CLEANED, Fault.CLEANING_ABANDONED, Fault.COMPACTED_LOG_RECEIVED, Fault.REBUILT);
+        }
     }
 
     @Test
-    @Tag("soak")
+    @Tag("slow")
     void sameSeedGivesSameHistory() {
         assertThat(run(new Compacting(), 2).traceHash())
                 .isEqualTo(run(new Compacting(), 2).traceHash());
     }
 
     @Test
+    @Tag("mutants")
     void cleaningUncommittedRecordsIsDetected() {
         ModelBehavior bug = new Compacting() {
             @Override
@@ -130,6 +133,7 @@ public class CompactionSimulationTest {
     }
 
     @Test
+    @Tag("mutants")
     void truncatingBeforeTheCompactedLogIsInstalledIsDetected() {
         ModelBehavior bug = new Compacting() {
             @Override
@@ -140,7 +144,7 @@ public class CompactionSimulationTest {
         assertThat(findViolation(bug, 1)).startsWith("COMPACTION_PRESERVES_STATE");
     }
 
-    @Tag("slow")
+    @Tag("mutants")
     @ParameterizedTest(name = "{0}")
     @FieldSource("MUTANTS")
     void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
@@ -152,12 +156,11 @@ public class CompactionSimulationTest {
         assertThat((String) found).isNotNull().doesNotStartWith("INTERNAL_INVARIANTS");
     }
 
-    static final List<Mutant> SELECTED_MUTANTS = Rotation.CURRENT.select(MORE_MUTANTS);
+    static final List<Mutant> SELECTED_MUTANTS = Scale.CURRENT.sample(MORE_MUTANTS);
 
-    @Tag("soak")
     @ParameterizedTest(name = "{0}")
     @FieldSource("SELECTED_MUTANTS")
-    @Tag("rotated")
+    @Tag("mutants")
     void furtherMutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
         mutantIsDetected(mutant);
     }

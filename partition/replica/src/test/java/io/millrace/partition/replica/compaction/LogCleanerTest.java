@@ -4,6 +4,7 @@ import static io.millrace.partition.replica.compaction.CleanedLog.DELETE_RETENTI
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import org.junit.jupiter.api.Tag;
 import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
@@ -236,6 +237,7 @@ class LogCleanerTest {
 
     /** The first round creates the file, and the second replaces it. */
     @Test
+    @Tag("slow")
     void crashAtEveryStepLosesNothing() throws IOException {
         boolean crashed = true;
         int step = 0;
@@ -267,6 +269,7 @@ class LogCleanerTest {
     }
 
     @Test
+    @Tag("slow")
     void randomHistoriesStayEquivalentToTheModel() throws IOException {
         for (int seed = 0; seed < 30; seed++) {
             Random random = new Random(seed * 104_729L);

@@ -2,6 +2,7 @@ package io.millrace.broker.listener.grpc.transport;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.node.error.ApiException;
@@ -11,6 +12,7 @@ import java.util.HexFormat;
 import java.util.concurrent.TimeUnit;
 
 /** Fuzz targets for the bytes that a gRPC client sends. Set {@code JAZZER_FUZZ=1} to search for new inputs. */
+@Tag("slow")
 class GrpcTransportFuzzTest {
     /** The messages, or the error, must not depend on how the input is split into frames. */
     @FuzzTest(maxDuration = "30s")
