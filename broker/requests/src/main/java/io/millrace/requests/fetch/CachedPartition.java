@@ -1,5 +1,6 @@
 package io.millrace.requests.fetch;
 
+import io.millrace.node.routing.LeaderView;
 import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.metrics.PublishedOffsets;
 import io.millrace.partition.replica.api.ReadMode;
@@ -65,7 +66,10 @@ final class CachedPartition {
         route = next;
     }
 
-    boolean checkIdle(ReadMode mode) {
+    void dropRouteIfLeaderChanged(LeaderView leaders) {
+if (route != null && !route.selection().isCurrent(leaders)) { setRoute(null); } }
+
+boolean checkIdle(ReadMode mode) {
         PublishedOffsets.Offsets now = route == null ? null : route.offsets();
         if (now == null
                 || !now.contains(offset)

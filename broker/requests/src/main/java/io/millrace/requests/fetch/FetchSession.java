@@ -1,5 +1,6 @@
 package io.millrace.requests.fetch;
 
+import io.millrace.node.routing.LeaderView;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
@@ -21,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * The partitions that a client of {@link LeaderReadApi} fetches, in order. A listener may keep it for further fetches,
  * which then return only the partitions that have changed (KIP-227). Thread-safe, for one fetch at a time.
  *
- * <p>An idle partition keeps its authorization and route until the metadata or any leader changes. A partition that is
+ * <p>An idle partition keeps its authorization and route until the metadata or its leader changes. A partition that is
  * read is always authorized and routed again.
  */
 public final class FetchSession {
@@ -149,14 +150,20 @@ public final class FetchSession {
         charged = 0;
     }
 
-    /** Drops all routes if the metadata, which includes the ACLs, or a leader has changed since the previous call. */
-    synchronized void revalidate(ClusterMetadata currentMetadata, long currentLeaderChanges) {
-        if (!metadata.refersTo(currentMetadata) || leaderChanges != currentLeaderChanges) {
-            metadata = new WeakReference<>(currentMetadata);
-            leaderChanges = currentLeaderChanges;
-            partitions().forEach(partition -> partition.setRoute(null));
-        }
-    }
+/**
+ * Drops all routes if the metadata, which includes the ACLs, has changed since the previous call. Otherwise drops only
+ * those with another leader or term, because every wake-up of a passive partition is such a change.
+ */
+synchronized void revalidate(ClusterMetadata currentMetadata, LeaderView leaders) {
+long currentLeaderChanges = leaders.changes();
+if (!metadata.refersTo(currentMetadata)) {
+metadata = new WeakReference<>(currentMetadata);
+partitions().forEach(partition -> partition.setRoute(null));
+} else if (leaderChanges != currentLeaderChanges) {
+partitions().forEach(partition -> partition.dropRouteIfLeaderChanged(leaders));
+}
+leaderChanges = currentLeaderChanges;
+}
 
     /** The caller must hold this object's lock. */
     Collection<CachedPartition> partitions() {

@@ -178,7 +178,7 @@ public final class LeaderReadApi {
     public CompletionStage<OutboundResponse<Fetched>> fetch(
             FetchSession session, Options options, ReadContext context) {
         context.caller().session().checkValid();
-        session.revalidate(topics.metadata(), replicas.leaders().leaders().changes());
+        session.revalidate(topics.metadata(), replicas.leaders().leaders());
         ReadLimits limits = new ReadLimits(
                 Math.max(1, Math.min(options.maxBytes(), ReadLimits.TOTAL_BYTES_MAX)),
                 options.minBytes(),

@@ -1,5 +1,6 @@
 package io.millrace.requests.fetch;
 
+import io.millrace.node.routing.LeaderView;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.node.error.PartitionError;
 import io.millrace.node.routing.Leader;
@@ -21,10 +22,17 @@ public record ReplicaSelector(TopicLookup topics, LeaderHints leaders, BooleanSu
     /**
      * How this broker serves a partition.
      *
-     * @param leader the leader's broker. A follower forwards the reads that it cannot serve from its own log.
+     * @param advertised the leader and its in-sync replicas, on which this selection is based
      * @param preferred the follower from which the client should read instead
      */
-    record Selection(PartitionTarget target, OptionalInt leader, int epoch, OptionalInt preferred) {}
+    record Selection(PartitionTarget target, Leader advertised, OptionalInt preferred) {
+/** Returns the leader's broker. A follower forwards the reads that it cannot serve from its own log. */
+OptionalInt leader() { return advertised.broker(); }
+
+int epoch() { return (int) advertised.term(); }
+
+boolean isCurrent(LeaderView leaders) { return advertised.equals(leaders.leaderOf(target.key()).orElse(null)); }
+}
 
     /**
      * Selects a replica. The leader accepts an older epoch, because each wake-up raises it, and readers see only
@@ -44,8 +52,7 @@ public record ReplicaSelector(TopicLookup topics, LeaderHints leaders, BooleanSu
             if (leader.broker().equals(OptionalInt.of(leaders.broker()))) {
                 return new Selection(
                         target,
-                        leader.broker(),
-                        (int) leader.term(),
+                        leader,
                         preferred(
                                 topic,
                                 target.partition(),
@@ -55,7 +62,7 @@ public record ReplicaSelector(TopicLookup topics, LeaderHints leaders, BooleanSu
             } else if (rack.isPresent()
                     && followerAccepts(source.expectedEpoch(), leader, rack.get())
                     && isInSync.test(leaders.broker())) {
-                return new Selection(target, leader.broker(), (int) leader.term(), OptionalInt.empty());
+                return new Selection(target, leader, OptionalInt.empty());
             }
         }
         throw new PartitionError.NoLeader(
