@@ -19,7 +19,7 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** Tests the client against a probe controller that does not always respond. */
@@ -27,7 +27,9 @@ class ControllerClientTest {
     private static final Duration LONG = Duration.ofMinutes(2);
     private static final Duration RETRY_INTERVAL = Duration.ofSeconds(5);
 
-    private static final ActorTestKit akka = ActorTestKit.create(ManualTime.config()
+    // Each test has its own scheduler. Otherwise, advancing the time would also run the periodic checks of the hundreds
+    // of calls that another test has left pending, and the manual scheduler sorts all of its tasks to run each one.
+    private final ActorTestKit akka = ActorTestKit.create(ManualTime.config()
             .withFallback(ConfigFactory.parseString("akka.actor.provider = local"))
             .withFallback(ConfigFactory.load()));
     private final ManualTime time = ManualTime.get(akka.system());
@@ -36,8 +38,8 @@ class ControllerClientTest {
     private final ControllerClient client =
             new ControllerClient(akka.system(), controller.getRef(), appliedIndex::get, RETRY_INTERVAL);
 
-    @AfterAll
-    static void stop() {
+    @AfterEach
+    void stop() {
         akka.shutdownTestKit();
     }
 
