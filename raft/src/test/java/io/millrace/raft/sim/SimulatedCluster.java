@@ -1,5 +1,6 @@
 package io.millrace.raft.sim;
 
+import io.millrace.raft.membership.Membership;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.RaftSettings;
 import io.millrace.raft.runtime.RaftCommand;
@@ -37,8 +38,8 @@ public final class SimulatedCluster {
 
     private static final int CLOSING_PROPOSALS = 5;
 
+    final World world;
     private final Scenario scenario;
-    private final World world;
     private final Clients clients;
     private final Chaos chaos;
     private final SplittableRandom random;
@@ -94,16 +95,33 @@ public final class SimulatedCluster {
     }
 
     /**
-     * A reassignment can shrink a group to two voters before its leader has noticed that one has lost its disk. No
-     * protocol can recover from that, because the other voter is not a majority.
+     * Returns whether a reassignment has left the group with two voters, one of which has lost its disk. That happens if
+     * the leader shrinks the group before it notices the loss. The other voter is not a majority, so only an operator
+     * can recover the group.
+     *
+     * <p>Only the configuration in the most up-to-date intact log counts. Removed and rebuilt members can hold outdated
+     * configurations of two voters while the group is able to recover.
      */
-    private boolean hasLostOneOfTwoVoters() {
-        return !world.target().isEmpty()
-                && world.checks
-                        .possibleConfigurations()
-                        .anyMatch(it -> it.voters().size() == 2
-                                && !it.voters().stream()
-                                        .allMatch(node -> member(node).isHealthy()));
+    boolean hasLostOneOfTwoVoters() {
+        List<RunningReplica> replicas = world.replicas();
+        if (world.target().isEmpty()
+                || replicas.size() < world.members.size()
+                || replicas.stream().anyMatch(RunningReplica::considersItselfLeader)) {
+            return false;
+        }
+        return replicas.stream()
+                .filter(replica -> replica.member.isHealthy())
+                .reduce((a, b) -> a.member.endOfLog().isAtLeastAsUpToDateAs(b.member.endOfLog()) ? a : b)
+                .map(replica -> replica.core().membership())
+                .filter(latest -> latest.voters().size() == 2 && votersWithLostDisks(latest) == 1)
+                .isPresent();
+    }
+
+    private long votersWithLostDisks(Membership configuration) {
+        return configuration.voters().stream()
+                .filter(voter ->
+                        configuration.incarnationOf(voter) != member(voter).incarnation())
+                .count();
     }
 
     private void requireRecovery() {
@@ -214,7 +232,7 @@ public final class SimulatedCluster {
                         >= configuration.quorum());
     }
 
-    private SimulatedMember member(NodeId node) {
+    SimulatedMember member(NodeId node) {
         return Objects.requireNonNull(world.members.get(node));
     }
 
@@ -289,10 +307,14 @@ public final class SimulatedCluster {
         world.environment.runUntil(() -> what, deadlineMillis, RECOVERY_EVENTS, condition);
     }
 
+    /** Runs until the condition holds, and fails if that takes longer than a recovery may. */
+    void runUntil(String what, BooleanSupplier condition) {
+        withFailureReport(() -> runUntil(what, world.timeline.nowMillis() + RECOVERY_MILLIS, condition));
+    }
+
     /** Runs until a leader is serving, and returns its id. */
     public NodeId runUntilServed() {
-        withFailureReport(() -> runUntil("a leader", world.timeline.nowMillis() + RECOVERY_MILLIS, () -> serving()
-                .isPresent()));
+        runUntil("a leader", () -> serving().isPresent());
         return serving().orElseThrow().id();
     }
 
