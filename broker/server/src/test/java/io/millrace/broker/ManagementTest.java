@@ -508,7 +508,7 @@ class ManagementTest extends SingleBrokerTestBase {
         JsonNode settings = json(broker.http("/api/v1/configuration")).path("settings");
 
         assertThat(origin(settings, "millrace.http.port")).isEqualTo("COMMAND_LINE -Dmillrace.http.port");
-        assertThat(origin(settings, "millrace.raft.heartbeat-interval")).isEqualTo("DEFAULT null");
+        assertThat(origin(settings, "millrace.compaction.throttle")).isEqualTo("DEFAULT null");
         assertThat(origin(settings, "millrace.journal.dir")).isEqualTo("DERIVED null");
     }
 

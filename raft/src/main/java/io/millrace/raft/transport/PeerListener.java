@@ -83,8 +83,7 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
         long timeoutMillis = limits.receiveTimeout().toMillis();
         Future<?> deadline = channel.eventLoop()
                 .schedule(
-                        () -> connection.reject(
-                                "No handshake after " + timeoutMillis + " ms (millrace.cluster.receive-timeout)"),
+                        () -> connection.reject("No handshake after " + timeoutMillis + " ms"),
                         timeoutMillis,
                         TimeUnit.MILLISECONDS);
         synchronized (this) {

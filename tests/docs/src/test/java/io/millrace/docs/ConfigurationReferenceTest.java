@@ -38,6 +38,10 @@ class ConfigurationReferenceTest {
                 .skip(2)
                 .map(String::strip)
                 .toList());
+        assertThat(keys).as("the first block of %s", SOURCE).doesNotContainAnyElementsOf(BrokerCatalog.INTERNAL_NAMES);
+        keys.addAll(BrokerCatalog.SETTINGS.names().stream()
+                .filter(BrokerCatalog.INTERNAL_NAMES::contains)
+                .toList());
         assertThat(keys)
                 .as("the settings that were found; write each one on a single line")
                 .containsExactlyInAnyOrderElementsOf(
@@ -54,7 +58,7 @@ class ConfigurationReferenceTest {
         ReferencePage.verify("configuration.md", "`" + SOURCE + "`", page.toString());
     }
 
-    /** Parses the body of the {@code millrace} block, including nested blocks. */
+    /** Parses the body of the first {@code millrace} block, including nested blocks. */
     private void parse(List<String> lines) {
         String prefix = "";
         StringBuilder comment = new StringBuilder();

@@ -2,6 +2,7 @@ package io.millrace.docs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.node.config.BrokerCatalog;
 import io.millrace.testing.Checkout;
 import java.io.IOException;
 import java.net.URLDecoder;
@@ -21,7 +22,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Checks the links in the repository's Markdown files, and the README's Java example. */
+/** Checks the links and the settings in the repository's Markdown files, and the README's Java example. */
 class DocumentationTest {
     private static final Path ROOT = Checkout.ROOT;
     /** Build output and the quickstart's data. */
@@ -60,6 +61,30 @@ class DocumentationTest {
                     .as(reference)
                     .isTrue();
         }
+    }
+
+    /** Only the pages for contributors and the changelog may name an internal setting. */
+    @Test
+    void userDocumentsAndSampleFilesNameNoInternalSetting() throws IOException {
+        List<Path> files = filesIn(ROOT, ".md");
+        Stream.of("docs/design", "docs/architecture.md", "raft/src/test", "CONTRIBUTING.md", "CHANGELOG.md")
+                .forEach(exempt -> files.removeIf(file -> file.startsWith(ROOT.resolve(exempt))));
+        files.addAll(filesIn(ROOT.resolve("protocol"), ".proto"));
+        files.addAll(filesIn(ROOT.resolve("deploy"), ".conf"));
+        files.addAll(filesIn(ROOT.resolve("deploy"), ".yaml"));
+        files.addAll(filesIn(ROOT.resolve("samples"), ".conf"));
+
+        List<String> found = new ArrayList<>();
+        for (Path file : files) {
+            String text = read(file);
+            for (String name : BrokerCatalog.INTERNAL_NAMES) {
+                String variable = "MILLRACE_" + name.toUpperCase(Locale.ROOT).replaceAll("[.-]", "_");
+                if (text.contains(name) || text.contains(variable)) {
+                    found.add(ROOT.relativize(file) + ": " + name);
+                }
+            }
+        }
+        assertThat(found).isEmpty();
     }
 
     @Test

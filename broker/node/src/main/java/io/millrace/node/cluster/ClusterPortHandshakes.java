@@ -90,7 +90,7 @@ public final class ClusterPortHandshakes {
         while (!pending.isEmpty() && now - pending.get(0).startNanos >= timeout.toNanos()) {
             timeoutLog.warn(
                     "Closed a connection from {} to the cluster port: no TLS handshake with a broker certificate after"
-                            + " {} ms (millrace.cluster.receive-timeout)",
+                            + " {} ms",
                     pending.get(0).address,
                     timeout.toMillis());
             abort(pending.get(0));

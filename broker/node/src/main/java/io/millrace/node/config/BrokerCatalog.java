@@ -30,6 +30,9 @@ import io.millrace.protocol.record.RecordBatch;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -49,21 +52,18 @@ public final class BrokerCatalog {
 
     private static final Config REFERENCE = BuiltInDefaults.REFERENCE;
 
-    private static final List<Setting<?>> DEFINED = List.of(
+    private static final List<Setting<?>> DOCUMENTED = List.of(
             define("broker-id", STATIC, ints(0, BROKER_ID_MAX), "broker.id"),
             define("rack", STATIC, TEXT, "broker.rack"),
             define("capacity-percent", DYNAMIC, ints(1, 100_000)),
             define("data-dir", STATIC, TEXT),
             define("disk-reserve", STATIC, bytes(0, 1L << 60)),
-            define("redo-log-size", STATIC, bytes(0, 1L << 40)),
             define("scrub-rate", STATIC, bytes(0, 1L << 40)),
-            define("scrub-interval", STATIC, durations(ofMillis(1), ofDays(365))),
             define(
                     "passivation.idle-time",
                     DYNAMIC,
                     durations(ofMillis(100), ofDays(365)).orAuto()),
             define("passivation.active-replicas", DYNAMIC, ints(0, 10_000_000)),
-            define("passivation.eager-partitions", STATIC, ints(0, 10_000_000)),
             define("log-file", STATIC, TEXT),
             define("log-format", STATIC, either("text", "json")),
             define("cluster.name", STATIC, TEXT),
@@ -74,7 +74,6 @@ public final class BrokerCatalog {
             define("cluster.replication-port", STATIC, PORT),
             define("cluster.bind-replication-port", STATIC, PORT_OR_ZERO),
             define("cluster.receive-memory", STATIC, bytes(KIB, 1L << 40)),
-            define("cluster.receive-timeout", STATIC, durations(ofMillis(100), ofHours(1))),
             define("cluster.seeds", STATIC, LIST),
             define("cluster.seeds-dns", STATIC, TEXT),
             define("cluster.metadata-voters", STATIC, LIST),
@@ -82,8 +81,6 @@ public final class BrokerCatalog {
             define("cluster.bootstrap-delay", STATIC, durations(ZERO, ofMinutes(10))),
             define("cluster.peer-timeout", STATIC, durations(ofMillis(500), ofMinutes(1))),
             define("cluster.stall-timeout", STATIC, durations(ofSeconds(2), ofDays(3_650))),
-            define("cluster.rejoin-delay", STATIC, durations(ofSeconds(5), ofDays(3_650))),
-            define("cluster.metadata-log-size", STATIC, bytes(4 * KIB, 1L << 30)),
             define("cluster.coordinators", STATIC, ints(1, CoordinatorCount.MAX)),
             define("client.host", STATIC, TEXT),
             define("client.port", STATIC, PORT),
@@ -94,15 +91,10 @@ public final class BrokerCatalog {
             define("client.idle-timeout", STATIC, durations(ofMillis(100), ofDays(365)), "connections.max.idle.ms"),
             define("client.receive-timeout", STATIC, durations(ofMillis(100), ofHours(1))),
             define("client.receive-memory", STATIC, bytes(KIB, 1L << 40)),
-            define("client.request-timeout", STATIC, durations(ofMillis(100), ofMinutes(5))),
-            define("client.request-timeout-max", STATIC, durations(ofMillis(100), ofMinutes(60))),
-            define("client.max-in-flight-requests", STATIC, ints(1, 100_000)),
             define("client.kafka-receive-buffer", STATIC, bytes(0, 1 << 30)),
             define("client.pending-bytes", DYNAMIC, bytes(KIB, 1L << 40)),
             define("client.connection-bytes", DYNAMIC, bytes(KIB, 1L << 40)),
             define("client.response-memory", DYNAMIC, bytes(KIB, 1L << 40)),
-            define("client.pending-requests", DYNAMIC, ints(1, 10_000_000)),
-            define("client.routers", STATIC, ints(1, 256)),
             define("http.host", STATIC, TEXT),
             define("http.port", STATIC, PORT),
             define("http.advertised-host", STATIC, TEXT),
@@ -115,7 +107,6 @@ public final class BrokerCatalog {
             define("security.tls.key", STATIC, TEXT),
             define("security.tls.ca", STATIC, TEXT),
             define("security.tls.client-ca", STATIC, TEXT),
-            define("security.tls.reload-interval", STATIC, durations(ofMillis(100), ofDays(1))),
             define("security.tls.expiry-warning", STATIC, durations(ZERO, ofDays(3650))),
             define("security.tls.provider", STATIC, either("auto", "jdk")),
             define("security.super-users", STATIC, LIST),
@@ -124,34 +115,18 @@ public final class BrokerCatalog {
             define("security.oauth.issuer", STATIC, TEXT),
             define("security.oauth.audience", STATIC, TEXT),
             define("security.oauth.principal-claim", STATIC, TEXT),
-            define("security.oauth.clock-skew", STATIC, durations(ZERO, ofMinutes(10))),
             define("security.audit-file", STATIC, TEXT),
             define("max-message-size", DYNAMIC, bytes(KIB, 64 * MIB).asInt(), "message.max.bytes"),
             define("max-request-size", STATIC, bytes(KIB, 63 * MIB)), // Clients accept 64 MiB.
             define("max-decompressed-size", STATIC, bytes(64 * KIB, RecordBatch.DECOMPRESSED_BYTES_MAX)),
             define("segment-size", STATIC, bytes(64 * KIB, 1L << 30).asInt(), "log.segment.bytes"),
-            define("raft.heartbeat-interval", STATIC, durations(ofMillis(1), ofSeconds(60))),
-            define("raft.election-timeout-min", STATIC, durations(ofMillis(1), ofMinutes(5))),
-            define("raft.election-timeout-max", STATIC, durations(ofMillis(1), ofMinutes(5))),
-            define("raft.leader-silence-timeout", STATIC, durations(ZERO, ofMinutes(5))),
-            define("raft.commit-notice-delay", STATIC, durations(ZERO, ofSeconds(10))),
-            define("raft.append-size", STATIC, bytes(KIB, 64 * MIB)),
-            define("raft.inflight-bytes", STATIC, bytes(KIB, 1L << 30)),
-            define("raft.inflight-messages", STATIC, ints(1, 100_000)),
-            define("raft.quiesce-after", STATIC, durations(ZERO, ofDays(36_500))),
             define("partition.queue-bytes", STATIC, bytes(KIB, 1L << 30)),
-            define("partition.proposal-size", STATIC, bytes(KIB, 64 * MIB)),
-            define("partition.proposal-requests", STATIC, ints(1, 100_000)),
             define("partition.linger", STATIC, durations(ZERO, ofSeconds(1))),
-            define("partition.proposals-inflight", STATIC, ints(1, 10_000)),
-            define("partition.max-delayed-fetches", STATIC, ints(1, 10_000_000)),
-            define("partition.fetch-size", STATIC, bytes(KIB, 64 * MIB)),
             define(
                     "partition.producer-expiry",
                     DYNAMIC,
                     durations(ofMinutes(1), ofDays(3_650)).asInt(),
                     "producer.id.expiration.ms"),
-            define("partition.cache-size", STATIC, bytes(0, 1L << 30)),
             define("cache-heap-percent", STATIC, ints(0, 90)),
             define("producer-state-heap-percent", STATIC, ints(1, 50)),
             define("producer-state-min-age", STATIC, durations(ofSeconds(1), ofDays(1))),
@@ -167,11 +142,9 @@ public final class BrokerCatalog {
             define("remote-storage.url", STATIC, TEXT),
             define("remote-storage.cache-size", STATIC, bytes(0, 1L << 40)),
             define("remote-storage.upload-threads", STATIC, ints(0, 256)),
-            define("remote-storage.read-timeout", STATIC, durations(ofMillis(100), ofMinutes(5))),
             define("groups.offsets-retention", STATIC, durations(ofMinutes(1), ofDays(3650))),
             define("groups.consumer.session-timeout", STATIC, durations(ofSeconds(1), ofMinutes(30))),
             define("groups.consumer.heartbeat-interval", STATIC, durations(ofMillis(10), ofMinutes(15))),
-            define("groups.consumer.short-heartbeat-interval", STATIC, durations(ofMillis(10), ofMinutes(15))),
             define("groups.initial-rebalance-delay", STATIC, durations(ZERO, ofMinutes(1))),
             define("groups.min-session-timeout", STATIC, durations(ofMillis(100), ofMinutes(30))),
             define("groups.max-session-timeout", STATIC, DURATION), // At least the minimum.
@@ -181,17 +154,9 @@ public final class BrokerCatalog {
                     durations(ofSeconds(1), ofHours(12)).asInt(),
                     "transaction.max.timeout.ms"),
             define("transactions.id-expiration", STATIC, durations(ofMinutes(1), ofDays(3650))),
-            define("transactions.orphan-check-interval", STATIC, durations(ofMillis(10), ofHours(1))),
             define("queues.max-tracked-messages", STATIC, ints(400, 200_000)),
             define("scheduler.max-pending", STATIC, ints(1, 100_000_000)),
-            define("scheduler.cleanup-interval", STATIC, durations(ofMillis(100), ofHours(1))),
             define("leader-balance.enabled", CONTROLLER, FLAG, "auto.leader.rebalance.enable"),
-            define("leader-balance.report-interval", STATIC, durations(ofMillis(100), ofMinutes(5))),
-            define("leader-balance.cycle-interval", CONTROLLER, durations(ofMillis(100), ofHours(1))),
-            define("leader-balance.transfers-per-cycle", CONTROLLER, ints(1, 10_000)),
-            define("leader-balance.threshold-percent", CONTROLLER, ints(1, 1_000)),
-            define("leader-balance.settle-time", CONTROLLER, durations(ZERO, ofDays(1))),
-            define("leader-balance.cooldown", CONTROLLER, durations(ZERO, ofDays(1))),
             define("replica-replacement-delay", CONTROLLER, durations(ofSeconds(1), ofDays(365))),
             define("reassignment.max-per-broker", CONTROLLER, ints(1, 1_000)),
             define("reassignment.throttle", DYNAMIC, bytes(0, Long.MAX_VALUE)),
@@ -201,9 +166,6 @@ public final class BrokerCatalog {
             define("tracing.enabled", STATIC, FLAG),
             define("tracing.endpoint", STATIC, TEXT),
             define("tracing.service-name", STATIC, TEXT),
-            define("tracing.export-interval", STATIC, durations(ofMillis(10), ofMinutes(1))),
-            define("tracing.max-queued-spans", STATIC, ints(16, 1_000_000)),
-            define("tracing.max-records-per-write", STATIC, ints(1, 1_000)),
             define("shutdown-timeout", STATIC, durations(ofSeconds(1), ofMinutes(10))),
             define("flush-interval", DYNAMIC, durations(ZERO, ofMillis(TopicSettings.FLUSH_INTERVAL_MAX))),
             define("compression.type", DYNAMIC, CODEC),
@@ -212,7 +174,58 @@ public final class BrokerCatalog {
             define("default-partitions", DYNAMIC, ints(1, 1_000), "num.partitions"),
             define("auto-create-topics", DYNAMIC, FLAG, "auto.create.topics.enable"));
 
-    public static final SettingCatalog SETTINGS = new SettingCatalog("broker", DEFINED);
+    /**
+     * The settings that operators have no reason to change, like those of Kafka's {@code ConfigDef.defineInternal}. They
+     * are accepted and validated, but not documented, and listed only if they are set.
+     */
+    private static final List<Setting<?>> INTERNAL = List.of(
+            define("redo-log-size", STATIC, bytes(0, 1L << 40)),
+            define("scrub-interval", STATIC, durations(ofMillis(1), ofDays(365))),
+            define("passivation.eager-partitions", STATIC, ints(0, 10_000_000)),
+            define("cluster.receive-timeout", STATIC, durations(ofMillis(100), ofHours(1))),
+            define("cluster.rejoin-delay", STATIC, durations(ofSeconds(5), ofDays(3_650))),
+            define("cluster.metadata-log-size", STATIC, bytes(4 * KIB, 1L << 30)),
+            define("client.request-timeout", STATIC, durations(ofMillis(100), ofMinutes(5))),
+            define("client.request-timeout-max", STATIC, durations(ofMillis(100), ofMinutes(60))),
+            define("client.max-in-flight-requests", STATIC, ints(1, 100_000)),
+            define("client.pending-requests", DYNAMIC, ints(1, 10_000_000)),
+            define("client.routers", STATIC, ints(1, 256)),
+            define("security.tls.reload-interval", STATIC, durations(ofMillis(100), ofDays(1))),
+            define("security.oauth.clock-skew", STATIC, durations(ZERO, ofMinutes(10))),
+            define("raft.heartbeat-interval", STATIC, durations(ofMillis(1), ofSeconds(60))),
+            define("raft.election-timeout-min", STATIC, durations(ofMillis(1), ofMinutes(5))),
+            define("raft.election-timeout-max", STATIC, durations(ofMillis(1), ofMinutes(5))),
+            define("raft.leader-silence-timeout", STATIC, durations(ZERO, ofMinutes(5))),
+            define("raft.commit-notice-delay", STATIC, durations(ZERO, ofSeconds(10))),
+            define("raft.append-size", STATIC, bytes(KIB, 64 * MIB)),
+            define("raft.inflight-bytes", STATIC, bytes(KIB, 1L << 30)),
+            define("raft.inflight-messages", STATIC, ints(1, 100_000)),
+            define("raft.quiesce-after", STATIC, durations(ZERO, ofDays(36_500))),
+            define("partition.proposal-size", STATIC, bytes(KIB, 64 * MIB)),
+            define("partition.proposal-requests", STATIC, ints(1, 100_000)),
+            define("partition.proposals-inflight", STATIC, ints(1, 10_000)),
+            define("partition.max-delayed-fetches", STATIC, ints(1, 10_000_000)),
+            define("partition.fetch-size", STATIC, bytes(KIB, 64 * MIB)),
+            define("partition.cache-size", STATIC, bytes(0, 1L << 30)),
+            define("remote-storage.read-timeout", STATIC, durations(ofMillis(100), ofMinutes(5))),
+            define("groups.consumer.short-heartbeat-interval", STATIC, durations(ofMillis(10), ofMinutes(15))),
+            define("transactions.orphan-check-interval", STATIC, durations(ofMillis(10), ofHours(1))),
+            define("scheduler.cleanup-interval", STATIC, durations(ofMillis(100), ofHours(1))),
+            define("leader-balance.report-interval", STATIC, durations(ofMillis(100), ofMinutes(5))),
+            define("leader-balance.cycle-interval", CONTROLLER, durations(ofMillis(100), ofHours(1))),
+            define("leader-balance.transfers-per-cycle", CONTROLLER, ints(1, 10_000)),
+            define("leader-balance.threshold-percent", CONTROLLER, ints(1, 1_000)),
+            define("leader-balance.settle-time", CONTROLLER, durations(ZERO, ofDays(1))),
+            define("leader-balance.cooldown", CONTROLLER, durations(ZERO, ofDays(1))),
+            define("tracing.export-interval", STATIC, durations(ofMillis(10), ofMinutes(1))),
+            define("tracing.max-queued-spans", STATIC, ints(16, 1_000_000)),
+            define("tracing.max-records-per-write", STATIC, ints(1, 1_000)));
+
+    public static final SettingCatalog SETTINGS = new SettingCatalog(
+            "broker", Stream.concat(DOCUMENTED.stream(), INTERNAL.stream()).toList());
+
+    public static final Set<String> INTERNAL_NAMES =
+            INTERNAL.stream().map(Setting::name).collect(Collectors.toUnmodifiableSet());
 
     private BrokerCatalog() {}
 

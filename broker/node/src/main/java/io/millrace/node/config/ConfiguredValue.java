@@ -38,18 +38,20 @@ public record ConfiguredValue(String key, Object value, Origin origin, Optional<
         DERIVED
     }
 
-    /** Returns all Millrace settings and the explicitly configured library settings, sorted by key. */
+    /** Returns the documented settings, and the internal and library settings that are set, sorted by key. */
     public static List<ConfiguredValue> allOf(Config config) {
         return config.entrySet().stream()
                 .map(ConfiguredValue::of)
-                .filter(setting -> setting.key().startsWith("millrace.")
-                        || setting.origin() == Origin.FILE
-                        || (setting.origin() == Origin.COMMAND_LINE
-                                && setting.location()
-                                        .filter(w -> w.startsWith("-D"))
-                                        .isPresent()))
+                .filter(ConfiguredValue::isListed)
                 .sorted(Comparator.comparing(ConfiguredValue::key))
                 .toList();
+    }
+
+    private boolean isListed() {
+        if (key.startsWith("millrace.")) {
+            return origin != Origin.DEFAULT || !BrokerCatalog.INTERNAL_NAMES.contains(LiveSettings.keyOf(key));
+        }
+        return origin == Origin.FILE || origin == Origin.COMMAND_LINE;
     }
 
     /** Returns whether the setting can be changed without a restart. */

@@ -165,8 +165,14 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
                 exists
                         ? name + " cannot be changed at runtime: set " + key + " in the configuration file, as "
                                 + SettingsLoader.variableOf(key) + " or as -D" + key + ", and restart the broker"
-                        : "unknown broker setting " + name + "; the dynamic settings are " + String.join(", ", LIVE)
+                        : "unknown broker setting " + name + "; the dynamic settings are " + documentedDynamicNames()
                                 + ", and topic.NAME for the default of a topic setting");
+    }
+
+    private static String documentedDynamicNames() {
+        return LIVE.stream()
+                .filter(name -> !BrokerCatalog.INTERNAL_NAMES.contains(name))
+                .collect(Collectors.joining(", "));
     }
 
     @Override

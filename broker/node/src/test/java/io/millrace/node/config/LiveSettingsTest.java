@@ -3,12 +3,16 @@ package io.millrace.node.config;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.metadata.DynamicSettings;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class LiveSettingsTest {
     private final BrokerSettings startupSettings = SettingsLoader.load(
@@ -102,11 +106,39 @@ class LiveSettingsTest {
     }
 
     @Test
-    void everyDynamicKeyExistsInConfiguration() {
+    void internalSettingsAreNotListedByDefault() {
+        assertThat(ConfiguredValue.allOf(startupSettings.akka()))
+                .extracting(value -> LiveSettings.keyOf(value.key()))
+                .doesNotContainAnyElementsOf(BrokerCatalog.INTERNAL_NAMES);
+        assertThat(live.validateName("moves").orElseThrow()).doesNotContain(BrokerCatalog.INTERNAL_NAMES);
+    }
+
+    @Test
+    void internalSettingInAFileAppliesAndIsListed(@TempDir Path directory) throws IOException {
+        Path file = Files.writeString(directory.resolve("broker.conf"), "millrace.raft { heartbeat-interval = 70 ms }");
+        BrokerSettings settings = SettingsLoader.load(Optional.of(file), Map.of(), Map.of());
+
+        assertThat(settings.raft().heartbeatMillis()).isEqualTo(70);
+        assertThat(ConfiguredValue.allOf(settings.akka()))
+                .extracting(ConfiguredValue::key)
+                .contains("millrace.raft.heartbeat-interval");
+    }
+
+    @Test
+    void internalDynamicSettingAppliesAndIsListed() {
+        assertThat(live.validateName("leader-balance.cycle-interval")).isEmpty();
+        override(OptionalInt.empty(), Map.of("leader-balance.cycle-interval", "3 s"));
+
+        assertThat(live.get().leaderBalance().cycleInterval()).isEqualTo(Duration.ofSeconds(3));
+        assertThat(value("millrace.leader-balance.cycle-interval").origin()).isEqualTo(ConfiguredValue.Origin.DYNAMIC);
+    }
+
+    @Test
+    void everyDocumentedDynamicKeyExistsInConfiguration() {
         assertThat(ConfiguredValue.allOf(startupSettings.akka()).stream()
                         .filter(ConfiguredValue::isLive)
                         .map(ConfiguredValue::key))
-                .hasSize(29)
+                .hasSize(23)
                 .contains("millrace.follower-read")
                 .doesNotContain("millrace.broker-id");
     }

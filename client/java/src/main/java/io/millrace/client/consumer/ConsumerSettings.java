@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * @param fetchBytesMin the number of bytes that a fetch waits for. The broker delays its response until the partition
  *     has this many bytes or {@code fetchWaitMax} has passed, so larger values trade latency for fewer requests. From 1
  *     to {@code fetchBytesMax}; capped by the partition's share of {@code bufferBytesMax} and by the broker's
- *     {@code partition.fetch-size}. Default: 1
+ *     limit of 1 MiB per partition. Default: 1
  * @param fetchBytesMax the maximum number of bytes per partition in one fetch response. At least one batch is always
  *     returned. Default: 1 MiB
  * @param prefetchBytesMax the maximum number of bytes buffered per partition until they are polled. Batches count with

@@ -175,7 +175,7 @@ public final class MembershipManager {
         if (rules.isDetached() && !wasDetached && phase != Phase.LEAVING) {
             LOG.warn(
                     "This broker is detached from the Akka cluster, because {}. It keeps serving its partitions. It rejoins"
-                            + " at its next restart; see millrace.cluster.rejoin-delay",
+                            + " at its next restart",
                     phase == Phase.UP
                             ? "the other brokers could not reach it"
                             : "it could not join over millrace.cluster.port in time");
