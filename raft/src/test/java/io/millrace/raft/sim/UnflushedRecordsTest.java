@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("slow")
 class UnflushedRecordsTest {
-    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(300);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(300, 59);
     private static final long EVENTS = 10_000;
     private static final int THREADS = 2;
 

@@ -42,7 +42,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * is killed and files are cut, and the table must report each log that is now too short. A failure names its seed.
  */
 class RedoSimulationTest {
-    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(3_000);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(3_000, 47, 7653);
     private static final LogSettings SETTINGS = new LogSettings(8_000, 500, 1_024);
 
     /** Each log has its own disk, so a seed has the same result in any order of the flushes. */

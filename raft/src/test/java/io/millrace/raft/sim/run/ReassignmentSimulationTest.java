@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
  * and each group must finally reach its target members.
  */
 class ReassignmentSimulationTest {
-    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(400, 77);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(400, 25, 77);
     private static final long EVENTS = 6_000;
     private static final int THREADS = 2;
 

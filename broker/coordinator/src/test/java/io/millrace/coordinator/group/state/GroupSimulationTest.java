@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 class GroupSimulationTest {
     private static final int STEPS = 4_000;
-    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(200);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(200, 47, 589);
 
     @ParameterizedTest
     @EnumSource

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 class ReplicatedGroupSimulationTest {
     private static final int EVENTS = 20_000;
-    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(100);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(100, 47, 589);
 
     @Test
     @Tag("seeds")
