@@ -84,7 +84,7 @@ public enum Problem {
             Severity.WARNING,
             "Nothing is lost, but messages may wait behind others that cannot be delivered. See millrace queue"
                     + " describe GROUP. Fix the failing jobs, add consumers, or raise"
-                    + " millrace.queues.max-tracked-messages."),
+                    + " millrace.queues.max-tracked-messages if you have lowered it."),
     UNREADABLE_RECORD(
             Severity.WARNING,
             "Find the affected group, route, transactional id or scheduled message in the broker's log, and see"
