@@ -19,7 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** A rolling upgrade from 2.1.0, a rollback and a second upgrade, under the audited workloads of {@code bin/chaos}. */
+/** A rolling upgrade from 2.2.0, a rollback and a second upgrade, under the audited workloads of {@code bin/chaos}. */
 final class RollingUpgrade {
     private static final int PARTITIONS = 3;
     private static final int RECORDS_PER_SECOND = 12;
@@ -61,10 +61,10 @@ final class RollingUpgrade {
             cluster.log("the workloads are running");
 
             // Each build must then continue the other's manifests in the object store.
-            cluster.useLevel2(Load.topic());
+            cluster.useSchemasAndTiering(Load.topic());
             cluster.expect(0, "urgent", SET_PRIORITY);
             upgradeTwice(load);
-            cluster.raiseLevel();
+            cluster.expect(0, "the feature level is already 4", "cluster features upgrade");
             checkPriorities();
 
             transfers.stopFaultsAndInput();
@@ -82,7 +82,6 @@ final class RollingUpgrade {
             cluster.checkEqual("problems of queues", queues.finish(), List.of());
         }
         cluster.checkLogs();
-        cluster.checkOldBuildIsRefused(/* alsoWithoutData= */ true);
     }
 
     /** The oldest member is the controller, so the first check meets an old controller, and the second a new one. */
@@ -140,7 +139,7 @@ final class RollingUpgrade {
 
     private void checkMixedCluster(int newBroker) throws Exception {
         String through = " -b " + addresses.get(newBroker - 1);
-        cluster.expect(1, "supports levels 1 to 3", "cluster features upgrade --level 4" + through);
+        cluster.expect(1, "upgrade or unregister it first", "cluster features upgrade --level 5" + through);
         cluster.expect(0, "importer", SET_QUOTA + through);
         cluster.expect(0, "{\"amount\":250}", "consume payments --from-beginning --until-end" + through);
     }

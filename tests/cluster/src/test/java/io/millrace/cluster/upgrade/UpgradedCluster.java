@@ -10,7 +10,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -24,21 +23,18 @@ final class UpgradedCluster {
     private static final Pattern LOGGED_ERROR = Pattern.compile(" ERROR |(?i:serializ)");
 
     final ProcessCluster brokers;
-    final Path oldBuild;
     final MillraceClient client;
+    private final Path oldBuild;
     private final Path directory;
-    private final int oldLevel;
     private final long startNanos = System.nanoTime();
     private int failures;
-    private int refusals;
 
-    /** Creates a stopped cluster. {@code oldLevel} is the highest feature level of the old build. */
-    UpgradedCluster(Path directory, Path oldBuild, int oldLevel) throws IOException {
-        Files.createDirectory(directory.resolve("store"));
+    /** Creates a stopped cluster. */
+    UpgradedCluster(Path directory, Path oldBuild) throws IOException {
+        Path storeDirectory = Files.createDirectory(directory.resolve("store"));
         this.directory = directory;
         this.oldBuild = oldBuild;
-        this.oldLevel = oldLevel;
-        String store = oldLevel == 1 ? "" : "millrace.remote-storage.url = \"" + storeUrl() + "\"\n";
+        String store = "millrace.remote-storage.url = \"" + storeDirectory.toUri() + "\"\n";
         this.brokers = ProcessCluster.secure(directory, IDS.size(), id -> SETTINGS + store);
         this.client = brokers.client();
     }
@@ -58,13 +54,8 @@ final class UpgradedCluster {
         brokers.useBuild(ProcessCluster.HOME);
     }
 
-    /** Starts this build with the same configuration file, and with an object store. */
     void startNew(int id) throws IOException {
-        brokers.start(id, "-Dmillrace.remote-storage.url=" + storeUrl());
-    }
-
-    private String storeUrl() {
-        return directory.resolve("store").toUri().toString();
+        brokers.start(id);
     }
 
     void stop(int id) throws InterruptedException {
@@ -110,12 +101,8 @@ final class UpgradedCluster {
                 """);
     }
 
-    void raiseLevel() throws Exception {
-        expect(0, "the feature level is now 4", "cluster features upgrade");
-    }
-
     /** Uses a schema, and tiers a topic until its oldest records are only in the store. */
-    void useLevel2(String topic) throws Exception {
+    void useSchemasAndTiering(String topic) throws Exception {
         Map<String, String> tiered = Map.of(
                 "remote.storage.enable", "true",
                 "remote.upload.interval.ms", "1000",
@@ -141,33 +128,6 @@ final class UpgradedCluster {
                     brokers.log(id).lines().filter(LOGGED_ERROR.asPredicate()).toList();
             checkEqual("the errors of broker " + id, errors, List.of());
         }
-    }
-
-    /** Checks that a rollback fails at the highest level, and that the attempt does no harm. */
-    void checkOldBuildIsRefused(boolean alsoWithoutData) throws Exception {
-        String error = "the cluster has feature level 4, but this broker supports "
-                + (oldLevel == 1 ? "only level 1" : "levels 1 to " + oldLevel);
-        stop(3);
-        startOld(3);
-        awaitRefusal(3, error);
-        if (alsoWithoutData) {
-            Files.move(brokers.dataOf(3), directory.resolve("removed"));
-            startOld(3);
-            awaitRefusal(3, error);
-        }
-        startNew(3);
-        awaitHealthy();
-        expect(0, ": OK", "cluster status");
-    }
-
-    /** Waits until a broker that was just started has exited with this error. It also starts a new log. */
-    void awaitRefusal(int id, String error) throws Exception {
-        int exitCode = ProcessCluster.awaitExit(brokers.process(id).orElseThrow());
-        Optional<String> found =
-                brokers.log(id).lines().filter(line -> line.contains(error)).findFirst();
-        log("broker " + id + " exited with code " + exitCode + ": " + found.orElse(""));
-        check(exitCode != 0 && found.isPresent(), "expected the error '" + error + "'");
-        Files.move(brokers.outputOf(id), directory.resolve("broker-" + id + ".out." + ++refusals));
     }
 
     void log(String text) {

@@ -1,4 +1,4 @@
-/** The upgrades from earlier builds that {@code .ci/upgrade} runs. */
+/** The upgrade from the previous release that {@code .ci/upgrade} runs. */
 @NullMarked
 package io.millrace.cluster.upgrade;
 
