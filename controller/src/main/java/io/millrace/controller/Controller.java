@@ -18,7 +18,6 @@ import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.api.DecisionLog;
 import io.millrace.controller.api.Grant;
-import io.millrace.controller.balance.LoadUpdate;
 import io.millrace.controller.config.BrokerConfiguration;
 import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.leaders.LeaderBalanceManager;
@@ -38,7 +37,6 @@ import io.millrace.controller.reassignment.AutoChangeScheduler;
 import io.millrace.controller.reassignment.ReplicaBalanceManager;
 import io.millrace.partition.routing.PeerRouter;
 import java.time.Clock;
-import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
@@ -215,7 +213,6 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
                         this::onRebalanceReplicasDryRun)
                 .onMessage(ControllerCommand.Request.class, this::onRequest)
                 .onMessage(ControllerCommand.FindRequest.class, this::onFindRequest)
-                .onMessage(ControllerCommand.ReportLoad.class, this::onLoadReported)
                 .onMessage(ControllerCommand.UpdateLoad.class, this::onLoadUpdated)
                 .onMessage(ControllerCommand.TransferLeader.class, this::onTransferLeader)
                 .onMessage(ControllerCommand.RebalanceLeaders.class, this::onRebalanceLeaders)
@@ -500,11 +497,6 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
 
     private void scheduleBalanceTick() {
         timers.startSingleTimer(Tick.BALANCE, configuration.controller().cycle());
-    }
-
-    private Behavior<ControllerCommand> onLoadReported(ControllerCommand.ReportLoad report) {
-        leaders.onLoadUpdate(new LoadUpdate(0, true, report.load(), List.of()));
-        return this;
     }
 
     private Behavior<ControllerCommand> onLoadUpdated(ControllerCommand.UpdateLoad report) {

@@ -214,7 +214,7 @@ final class ControllerDecisions {
         if (!canSpare && metadata.topics().values().stream().noneMatch(TieringRules::isTiered)) {
             withoutStore.addAll(unreachable);
         }
-        return new TieringRules(metadata.featureLevel(), withoutStore, configuration.topicSettingDefaults());
+        return new TieringRules(withoutStore, configuration.topicSettingDefaults());
     }
 
     private static Optional<ControllerReply> validateReplicationFactor(
@@ -348,11 +348,21 @@ final class ControllerDecisions {
                 metadata.controllerEpoch(), request.name(), topic.get().id()));
     }
 
+    /** The first broker of a new cluster sets the highest level that both it and this controller support. */
+    private static int levelAfterRegistration(BrokerRegistration broker, ClusterMetadata metadata) {
+        if (!metadata.brokers().isEmpty()) {
+            return metadata.featureLevel();
+        }
+        int highest = Math.min(broker.featureLevels().max(), FeatureRange.SUPPORTED.max());
+        return Math.max(highest, FeatureRange.SUPPORTED.min());
+    }
+
     private static ControllerResult registerBroker(
             ControllerCommand.RegisterBroker request, ClusterMetadata metadata, LiveBrokers live) {
         BrokerRegistration broker = request.broker();
+        int level = levelAfterRegistration(broker, metadata);
         Optional<String> problem =
-                broker.problem().or(() -> broker.featureLevels().conflictWith(metadata.featureLevel()));
+                broker.problem().or(() -> broker.featureLevels().conflictWith(level));
         if (problem.isPresent()) {
             return new Respond(new ControllerReply.InvalidRequest(problem.get()));
         }
@@ -381,8 +391,7 @@ final class ControllerDecisions {
         if (registered.equals(Optional.of(broker))) {
             return new Respond(new ControllerReply.BrokerRegistered(clusterId, metadata.appliedIndex()));
         }
-        int level = Math.min(broker.featureLevels().max(), FeatureRange.SUPPORTED.max());
-        if (metadata.brokers().isEmpty() && level > metadata.featureLevel()) {
+        if (level > metadata.featureLevel()) {
             return new Submit(new MetadataCommand.BootstrapFeatureLevel(metadata.controllerEpoch(), level, broker));
         }
         return new Submit(new MetadataCommand.RegisterBroker(

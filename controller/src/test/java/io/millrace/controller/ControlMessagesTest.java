@@ -104,14 +104,20 @@ class ControlMessagesTest {
                         Optional.empty(), false, "akka://m@h:1#2", Samples.broker(1), 1, REPLY_TO),
                 new ControllerCommand.RegisterBroker(
                         Optional.of("c"), true, "akka://m@h:1#2", Samples.broker(2), 1, REPLY_TO),
-                new ControllerCommand.ReportLoad(new BrokerLoad(
-                        1,
-                        true,
-                        List.of(new TopicLoad(
-                                17,
-                                List.of(
-                                        new PartitionLoad(0, 1L << 40, 1, 5_000_000_000L, 2, 3),
-                                        new PartitionLoad(9_999, 0, 0, 0, 0, 0)))))),
+                new ControllerCommand.UpdateLoad(
+                        new LoadUpdate(
+                                0,
+                                false,
+                                new BrokerLoad(
+                                        1,
+                                        true,
+                                        List.of(new TopicLoad(
+                                                17,
+                                                List.of(
+                                                        new PartitionLoad(0, 1L << 40, 1, 5_000_000_000L, 2, 3),
+                                                        new PartitionLoad(9_999, 0, 0, 0, 0, 0))))),
+                                List.of()),
+                        REPLY_TO),
                 new ControllerCommand.UpdateLoad(
                         new LoadUpdate(-7, true, new BrokerLoad(1, false, List.of()), List.of(new PartitionKey(17, 2))),
                         REPLY_TO),

@@ -19,6 +19,7 @@ import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.ListEdits;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
@@ -69,17 +70,16 @@ class ControllerDecisionsTest {
     }
 
     @Test
-    void configuredCoordinatorCountNeedsLevel3() {
-        assertThat(createdPartitions(atLevel(2), TopicName.GROUPS, 8)).isEqualTo(8);
-        assertThat(createdPartitions(atLevel(3), TopicName.GROUPS, 8)).isEqualTo(Samples.COORDINATORS);
-        assertThat(createdPartitions(atLevel(3), TopicName.ROUTES, 1)).isEqualTo(1);
+    void coordinatorTopicsGetTheConfiguredCount() {
+        assertThat(createdPartitions(cluster(1), TopicName.GROUPS, 8)).isEqualTo(Samples.COORDINATORS);
+        assertThat(createdPartitions(cluster(1), TopicName.ROUTES, 1)).isEqualTo(1);
     }
 
     @Test
     void schedulerHasAsManyPartitionsAsItsPayloadTopicWhichCannotGrow() {
         String payloads = TopicName.SCHEDULER_PAYLOADS;
         ClusterMetadata metadata =
-                apply(atLevel(3), Samples.createTopic(1, payloads, 1, Collections.nCopies(3, List.of(1))));
+                apply(cluster(1), Samples.createTopic(1, payloads, 1, Collections.nCopies(3, List.of(1))));
 
         assertThat(createdPartitions(metadata, TopicName.SCHEDULER, 8)).isEqualTo(3);
         var grow = TestCommands.alterTopic(payloads, Map.of(), List.of(), 4, List.of(), 1, REPLY_TO);
@@ -98,10 +98,6 @@ class ControllerDecisionsTest {
         assertThat(CoordinatorCount.limitFraction(topic, 1, 256L << 20))
                 .as("with a quarter of the usual heap")
                 .isEqualTo(0.0625);
-    }
-
-    private static ClusterMetadata atLevel(int level) {
-        return apply(cluster(), new MetadataCommand.BootstrapFeatureLevel(1, level, broker(1)));
     }
 
     private int createdPartitions(ClusterMetadata metadata, String name, int requested) {
@@ -141,7 +137,7 @@ class ControllerDecisionsTest {
     @Test
     void tieredReplicasMayTakeHalfOfTheActiveOnes() {
         Map<String, String> tiered = Map.of("remote.storage.enable", "true");
-        ClusterMetadata metadata = atLevel(3);
+        ClusterMetadata metadata = cluster(1);
         for (var request : List.of(
                 TestCommands.createTopic("local", 90, 1, List.of(), Map.of(), 1, REPLY_TO),
                 TestCommands.createTopic("tiered", 50, 1, List.of(), tiered, 2, REPLY_TO))) {
@@ -486,6 +482,26 @@ class ControllerDecisionsTest {
     }
 
     @Test
+    void brokerOfThisReleaseBootstrapsAClusterButCannotJoinAnOldOne() {
+        BrokerRegistration broker = Samples.withLevels(1, FeatureRange.SUPPORTED);
+
+        assertThat(register(cluster(), live(1), Optional.empty(), broker))
+                .isEqualTo(new ControllerResult.Submit(new MetadataCommand.BootstrapFeatureLevel(1, 4, broker)));
+        assertThat(replyOf(register(cluster(2), live(1), Optional.empty(), broker)))
+                .asString()
+                .contains("feature level 1", "run release 2.2.0");
+    }
+
+    @Test
+    void oldBrokerCannotBootstrapALevelThatTheControllerDoesNotSupport() {
+        BrokerRegistration old = Samples.withLevels(1, new FeatureRange(1, 3));
+
+        assertThat(replyOf(register(cluster(), live(1), Optional.empty(), old)))
+                .asString()
+                .contains("install a newer release");
+    }
+
+    @Test
     void unchangedRegistrationIsNotWrittenAgain() {
         assertThat(replyOf(register(cluster(1), live(1), Optional.of("c"), broker(1))))
                 .isEqualTo(new ControllerReply.BrokerRegistered("c", 2));
@@ -496,7 +512,7 @@ class ControllerDecisionsTest {
         BrokerRegistration moved = new BrokerRegistration(
                 1, "directory-1", new Endpoint("new", 1), new Endpoint("new", 2), Optional.empty());
 
-        assertThat(register(cluster(1), twoMembersWithIdOne(), Optional.of("c"), moved))
+        assertThat(register(Samples.bootstrapped(), twoMembersWithIdOne(), Optional.of("c"), moved))
                 .isEqualTo(new ControllerResult.Submit(
                         new MetadataCommand.RegisterBroker(1, Optional.of("c"), Optional.of("directory-1"), moved)));
     }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.within;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.ManualTime;
+import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import com.typesafe.config.ConfigFactory;
@@ -166,8 +167,10 @@ class ControllerLeaderBalanceTest {
                     .filter(partition -> leaders[partition] == own)
                     .mapToObj(partition -> new PartitionLoad(partition, 1_000, 0, 0, 0, 0))
                     .toList();
-            controller.tell(new ControllerCommand.ReportLoad(
-                    new BrokerLoad(broker, false, List.of(new TopicLoad(topicId, led)))));
+            BrokerLoad load = new BrokerLoad(broker, false, List.of(new TopicLoad(topicId, led)));
+            controller.tell(new ControllerCommand.UpdateLoad(
+                    new LoadUpdate(0, true, load, List.of()),
+                    TestInbox.<ControllerReply>create().getRef()));
         }
     }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.ManualTime;
+import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import com.typesafe.config.ConfigFactory;
@@ -13,6 +14,7 @@ import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.Grant;
 import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.balance.BrokerLoad;
+import io.millrace.controller.balance.LoadUpdate;
 import io.millrace.controller.balance.PartitionLoad;
 import io.millrace.controller.balance.TopicLoad;
 import io.millrace.controller.config.BrokerConfiguration;
@@ -270,8 +272,11 @@ class ControllerTest {
         awaitHandled();
         commit(Samples.createTopic(1, "busy", 1, List.of(List.of(1), List.of(2), List.of(3))));
         long busy = committed.topic("busy").orElseThrow().id();
-        controller.tell(new ControllerCommand.ReportLoad(new BrokerLoad(
-                1, false, List.of(new TopicLoad(busy, List.of(new PartitionLoad(0, 0, 0, 50_000_000, 0, 0)))))));
+        BrokerLoad load = new BrokerLoad(
+                1, false, List.of(new TopicLoad(busy, List.of(new PartitionLoad(0, 0, 0, 50_000_000, 0, 0)))));
+        controller.tell(new ControllerCommand.UpdateLoad(
+                new LoadUpdate(0, true, load, List.of()),
+                TestInbox.<ControllerReply>create().getRef()));
         create("orders", 10_000);
 
         assertThat(((MetadataCommand.CreateTopic) nextProposal().command()).assignment())

@@ -6,6 +6,7 @@ import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.setting.Setting;
 import java.util.Arrays;
@@ -47,17 +48,36 @@ public final class Samples {
     }
 
     public static BrokerRegistration broker(int id, String directoryId) {
+        return broker(id, directoryId, id % 2 == 0 ? Optional.of("rack-" + id) : Optional.empty(), 1);
+    }
+
+    /** Returns a broker that supports every level, so that tests can register it without bootstrapping a level. */
+    public static BrokerRegistration broker(int id, String directoryId, Optional<String> rack, double capacity) {
         return new BrokerRegistration(
                 id,
                 directoryId,
                 new Endpoint("host-" + id, 9092),
                 new Endpoint("host-" + id, 8558),
-                id % 2 == 0 ? Optional.of("rack-" + id) : Optional.empty());
+                rack,
+                capacity,
+                new FeatureRange(FeatureRange.INITIAL_LEVEL, FeatureRange.SUPPORTED.max()),
+                List.of());
     }
 
     public static BrokerRegistration withCapacity(int id, double capacity) {
         BrokerRegistration base = broker(id);
-        return new BrokerRegistration(id, base.directoryId(), base.client(), base.http(), base.rack(), capacity);
+        return broker(id, base.directoryId(), base.rack(), capacity);
+    }
+
+    public static BrokerRegistration withLevels(int id, FeatureRange levels) {
+        BrokerRegistration base = broker(id);
+        return new BrokerRegistration(
+                id, base.directoryId(), base.client(), base.http(), base.rack(), 1, levels, List.of());
+    }
+
+    /** Returns {@code cluster(1)} at the highest feature level. */
+    public static ClusterMetadata bootstrapped() {
+        return apply(cluster(), new MetadataCommand.BootstrapFeatureLevel(1, FeatureRange.SUPPORTED.max(), broker(1)));
     }
 
     public static MetadataCommand.RegisterBroker register(long epoch, int broker) {
@@ -139,8 +159,7 @@ public final class Samples {
         ClusterMetadata result = metadata;
         for (int id = 1; id <= racks.length(); id++) {
             BrokerRegistration plain = broker(id);
-            BrokerRegistration racked = new BrokerRegistration(
-                    id, plain.directoryId(), plain.client(), plain.http(), Optional.of(racks.substring(id - 1, id)));
+            BrokerRegistration racked = broker(id, plain.directoryId(), Optional.of(racks.substring(id - 1, id)), 1);
             result = apply(result, new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), racked));
         }
         return result;

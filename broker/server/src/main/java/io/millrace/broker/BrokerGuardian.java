@@ -14,7 +14,6 @@ import io.millrace.broker.listener.http.BrowserSessions;
 import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.listener.http.ManagementServer;
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.cluster.ClusterFormation;
 import io.millrace.node.cluster.controller.InitialUsers;
@@ -254,11 +253,10 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     private Behavior<Command> onMetadataChanged(MetadataChanged message) {
         MetadataView.State state = message.state();
-        int level = state.metadata().featureLevel();
         // Checked first, because entries of an unsupported level can be the cause of a failure.
-        if (level > FeatureRange.SUPPORTED.max()) {
-            return shutDown(new Broker.Misconfiguration(
-                    FeatureRange.SUPPORTED.conflictWith(level).orElseThrow()));
+        Optional<String> conflict = state.featureLevelConflict();
+        if (conflict.isPresent()) {
+            return shutDown(new Broker.Misconfiguration(conflict.get()));
         }
         if (state.failure().isPresent()) {
             String problem = state.failure().get();
@@ -281,7 +279,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 tieringStarted = true;
             }
             try {
-                resources.dataDirectory.raiseFeatureLevel(level);
+                resources.dataDirectory.raiseFeatureLevel(metadata.featureLevel());
             } catch (StartupException e) {
                 return refuseToRun(String.valueOf(e.getMessage()));
             }

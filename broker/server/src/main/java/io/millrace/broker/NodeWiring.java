@@ -140,8 +140,7 @@ final class NodeWiring {
         this.caches = new CacheBudget(settings.cache());
         this.producerMemory = new ProducerMemory(settings.producerStateBytes(), settings.producerStateAgeMillisMin());
         context.spawn(
-                ProducerMemoryMonitor.create(
-                        settings.brokerId(), producerMemory, metadata, NodeWiring::monotonicMillis),
+                ProducerMemoryMonitor.create(settings.brokerId(), producerMemory, NodeWiring::monotonicMillis),
                 "producer-memory");
         this.compaction = new CompactionScheduler(
                 settings.compaction(),
@@ -317,7 +316,6 @@ final class NodeWiring {
                         settings.brokerId(),
                         ledPartitions,
                         () -> diskReport.space() != DiskSpace.NORMAL,
-                        metadata,
                         controller,
                         settings.leaderBalance().reportInterval(),
                         System::nanoTime),

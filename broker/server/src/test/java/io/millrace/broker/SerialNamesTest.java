@@ -41,7 +41,7 @@ class SerialNamesTest {
             controller.alter-broker-settings controller.alter-topic controller.complete-reassignments
             controller.create-topic controller.delete-topic controller.describe-controller controller.find-request
             controller.reassign-partitions controller.rebalance-leaders controller.rebalance-replicas
-            controller.register-broker controller.report-load controller.set-broker-state
+            controller.register-broker controller.set-broker-state
             controller.set-replication-factor controller.set-voter controller.stop controller.transfer-leader
             controller.unregister-broker controller.update-load controller.upgrade-features
             leader-directory.ack leader-directory.update metadata-outcome.applied

@@ -7,7 +7,6 @@ import io.millrace.common.serialization.JacksonSerializable;
 import io.millrace.common.serialization.SerialName;
 import io.millrace.common.serialization.SerialNameResolver;
 import io.millrace.controller.Controller;
-import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.LoadUpdate;
 import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.BrokerRegistration;
@@ -155,10 +154,6 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             long timeoutMillis,
             ActorRef<ControllerReply> replyTo)
             implements Request {}
-
-    /** Reports the load of all partitions that a broker leads, below feature level 3. It has no reply. */
-    @SerialName("controller.report-load")
-    record ReportLoad(BrokerLoad load) implements ControllerCommand {}
 
     /** Reports load changes. The only reply is {@link ControllerReply.Rejected}, which asks for a complete update. */
     @SerialName("controller.update-load")

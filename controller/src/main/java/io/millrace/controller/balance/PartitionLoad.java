@@ -11,7 +11,7 @@ import com.fasterxml.jackson.annotation.JsonFormat;
  * @param bytesInPerSecond produced bytes as received by the leader; all rates are smoothed over about 30 seconds
  * @param bytesOutPerSecond bytes fetched by consumers, excluding replication
  * @param requestsPerSecond produce and fetch requests
- * @param passive whether the partition is passive; brokers before release 2.2.0 neither send nor read this element
+ * @param passive whether the partition is passive
  */
 @JsonFormat(shape = JsonFormat.Shape.ARRAY)
 public record PartitionLoad(

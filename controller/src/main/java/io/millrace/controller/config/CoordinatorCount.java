@@ -1,7 +1,6 @@
 package io.millrace.controller.config;
 
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.TopicName;
 import java.util.Set;
@@ -13,7 +12,7 @@ import java.util.stream.IntStream;
  * is created.
  */
 public final class CoordinatorCount {
-    /** The only count below feature level 3. The limits of a coordinator are sized for this many on one broker. */
+    /** The limits of a coordinator are sized for this many on one broker. */
     public static final int DEFAULT = 8;
 
     public static final int MAX = 128;
@@ -33,14 +32,13 @@ public final class CoordinatorCount {
 
     /** Returns the partition count with which one of {@link #TOPICS} is created. */
     public static int ofNewTopic(String name, int configured, ClusterMetadata metadata) {
-        int allowed = metadata.featureLevel() >= FeatureRange.COORDINATOR_COUNT ? configured : DEFAULT;
         // Each scheduler owns the payload partition with its number. That topic is created first, and possibly by a
         // controller with another setting.
         return name.equals(TopicName.SCHEDULER)
                 ? metadata.topic(TopicName.SCHEDULER_PAYLOADS)
                         .map(TopicMetadata::partitionCount)
-                        .orElse(allowed)
-                : allowed;
+                        .orElse(configured)
+                : configured;
     }
 
     /**

@@ -553,9 +553,10 @@ public record ClusterMetadata(
                         "broker " + id + " supports " + broker.featureLevels() + "; upgrade or unregister it first");
             }
         }
-        if (featureLevel < FeatureRange.SCHEMAS && topic(TopicName.SCHEMAS).isPresent()) {
-            return Optional.of("the schema registry would overwrite the topic '" + TopicName.SCHEMAS
-                    + "'; roll the brokers back, copy its records, delete it, and upgrade again");
+        // A log can hold an upgrade that an earlier release has rejected for this reason. Replay must reject it too.
+        if (featureLevel == FeatureRange.INITIAL_LEVEL
+                && topic(TopicName.SCHEMAS).isPresent()) {
+            return Optional.of("the schema registry would overwrite the topic '" + TopicName.SCHEMAS + "'");
         }
         return Optional.empty();
     }

@@ -69,9 +69,6 @@ public record InheritedSettings(NavigableMap<String, String> values) {
                     "all replicas of a topic need the same settings, so set a default for topics for all brokers");
         } else if (changed.equals(of(metadata.brokerSettings()))) {
             return Optional.empty();
-        } else if (metadata.featureLevel() < FeatureRange.KAFKA_4_4_SETTINGS) {
-            return Optional.of(FeatureRange.needsLevel(
-                    "a default for topics", FeatureRange.KAFKA_4_4_SETTINGS, metadata.featureLevel()));
         }
         return problemOf(changed.values).or(() -> metadata.topics().values().stream()
                 .flatMap(topic -> problemOf(changed.applyTo(topic.name(), topic.settings()))

@@ -37,10 +37,7 @@ public sealed interface MetadataCommand {
             long epoch, Optional<String> clusterId, Optional<String> replacedDirectoryId, BrokerRegistration broker)
             implements MetadataCommand {}
 
-    /**
-     * Registers the first broker of a new cluster, and sets the feature level. A broker that supports only level 1
-     * cannot decode this command, so it stops instead of continuing at another level than its peers.
-     */
+    /** Registers the first broker of a new cluster, and sets the feature level. */
     record BootstrapFeatureLevel(long epoch, int level, BrokerRegistration broker) implements MetadataCommand {}
 
     /**
@@ -179,7 +176,7 @@ public sealed interface MetadataCommand {
     /** Replaces the cluster's role with its next version. It changes nothing if another change has come first. */
     record ChangeRole(long epoch, ClusterRole role) implements MetadataCommand {}
 
-    /** Replaces the offset gaps of a topic, which are keyed by partition number. Needs feature level 4. */
+    /** Replaces the offset gaps of a topic, which are keyed by partition number. */
     record SetOffsetGaps(long epoch, String name, long topicId, NavigableMap<Integer, OffsetGaps> gaps)
             implements MetadataCommand {}
 

@@ -151,7 +151,7 @@ public sealed interface SecurityChange {
     }
 
     /**
-     * Changes the byte rates or connections of a user. Feature level 3 replaces it with {@link AlterEntityQuota}.
+     * The predecessor of {@link AlterEntityQuota}. It is not proposed, but the log of an upgraded cluster can hold it.
      *
      * @param limits the argument of {@link Quota#alteredBy}
      */
@@ -163,7 +163,7 @@ public sealed interface SecurityChange {
     }
 
     /**
-     * Changes a quota. A quota without limits is removed. Needs {@link FeatureRange#CLIENT_QUOTAS}.
+     * Changes a quota. A quota without limits is removed.
      *
      * @param limits the argument of {@link Quota#alteredBy}
      */

@@ -1,31 +1,17 @@
 package io.millrace.controller.metadata;
 
 import io.millrace.controller.setting.Setting;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 
 /**
- * The rules for a change of a topic's tiering settings, and of the other settings that need a feature level.
- * They depend on the cluster, so unlike those in
+ * The rules for a change of a topic's tiering settings. They depend on the cluster, so unlike those in
  * {@link TopicSettings} they do not apply to stored settings.
  *
  * @param brokerDefaults the values of the settings whose default is in the broker's configuration
  */
-public record TieringRules(int featureLevel, Set<Integer> brokersWithoutStore, Map<Setting<?>, Long> brokerDefaults) {
-    private static final List<String> UNKNOWN_AT_LEVEL_1 = List.of(
-            TopicSetting.REMOTE_UPLOAD_INTERVAL_MS.name(),
-            TopicSetting.REMOTE_RESTORE_SOURCE.name(),
-            TopicSetting.KEY_SCHEMA_VALIDATION.name(),
-            TopicSetting.VALUE_SCHEMA_VALIDATION.name(),
-            TopicSetting.SCHEMA_VALIDATION_SUBJECTS.name());
-
-    private static final List<String> UNKNOWN_AT_LEVEL_2 = List.of(
-            TopicSetting.DEAD_LETTER_TARGET.name(),
-            TopicSetting.REMOTE_COPY_LAG_MS.name(),
-            TopicSetting.REMOTE_COPY_LAG_BYTES.name());
-
+public record TieringRules(Set<Integer> brokersWithoutStore, Map<Setting<?>, Long> brokerDefaults) {
     /** Returns whether a topic is tiered, without parsing all of its settings. */
     public static boolean isTiered(TopicMetadata topic) {
         return enablesTiering(topic.settings());
@@ -35,12 +21,6 @@ public record TieringRules(int featureLevel, Set<Integer> brokersWithoutStore, M
     public static boolean enablesTiering(Map<String, String> overrides) {
         String value = overrides.get(TopicSetting.REMOTE_STORAGE_ENABLE.name());
         return value != null && Boolean.parseBoolean(value.strip());
-    }
-
-    /** Returns whether a cluster at this level may have brokers that do not know the name of a setting. */
-    public static boolean isTooNew(String name, int featureLevel) {
-        return (featureLevel < FeatureRange.TIERED_STORAGE && UNKNOWN_AT_LEVEL_1.contains(name))
-                || (featureLevel < FeatureRange.KAFKA_4_4_SETTINGS && UNKNOWN_AT_LEVEL_2.contains(name));
     }
 
     /** @throws IllegalArgumentException if a new topic cannot have these overrides; the message is for the user */
@@ -61,19 +41,6 @@ public record TieringRules(int featureLevel, Set<Integer> brokersWithoutStore, M
 
     private void check(boolean wasTiered, Map<String, String> overrides) {
         TopicSettings settings = TopicSettings.of(overrides);
-        if (featureLevel < FeatureRange.TIERED_STORAGE
-                && (settings.isTiered() || UNKNOWN_AT_LEVEL_1.stream().anyMatch(overrides::containsKey))) {
-            throw new IllegalArgumentException(
-                    "the settings of tiered storage and schema validation need feature level "
-                            + FeatureRange.TIERED_STORAGE + ", but the cluster has level " + featureLevel
-                            + ". Upgrade all brokers, and then run 'millrace cluster features upgrade'");
-        }
-        for (String name : UNKNOWN_AT_LEVEL_2) {
-            if (overrides.containsKey(name) && isTooNew(name, featureLevel)) {
-                throw new IllegalArgumentException(
-                        FeatureRange.needsLevel(name, FeatureRange.KAFKA_4_4_SETTINGS, featureLevel));
-            }
-        }
         if (settings.isTiered()) {
             if (!wasTiered && !brokersWithoutStore.isEmpty()) {
                 throw new IllegalArgumentException("remote.storage.enable=true needs an object store on every broker."

@@ -115,7 +115,7 @@ public final class MetadataCodec {
         ClusterRole role();
     }
 
-    /** The filter that omits the initial role, which gives the format of 2.0.0. Jackson omits what it equals. */
+    /** The filter that omits the initial role. Jackson omits what it equals. */
     private static final class InitialRole {
         @Override
         public boolean equals(Object role) {
@@ -128,21 +128,21 @@ public final class MetadataCodec {
         }
     }
 
-    /** The mix-in that omits a topic's empty owner, which gives the format of 1.0.0. */
+    /** The mix-in that omits a topic's empty owner. */
     private interface OptionalOwner {
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
         @SuppressWarnings("UnusedMethod")
         String owner();
     }
 
-    /** The mix-in that omits a broker's empty list of listeners, which gives the format of 1.0.0. */
+    /** The mix-in that omits a broker's empty list of listeners. */
     private interface OptionalListeners {
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
         @SuppressWarnings("UnusedMethod")
         List<ListenerEndpoint> listeners();
     }
 
-    /** The mix-in that omits the absent limits of feature level 3, which gives the format of 2.0.0. */
+    /** The mix-in that omits the absent request and mutation limits of a quota. */
     @SuppressWarnings("UnusedMethod")
     private interface OptionalLimits {
         @JsonInclude(JsonInclude.Include.NON_EMPTY)

@@ -2,7 +2,6 @@ package io.millrace.controller.quorum;
 
 import io.millrace.controller.metadata.Applied;
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.membership.Membership.MemberType;
@@ -72,8 +71,6 @@ public final class MetadataStateMachine implements StateMachine {
 
     @Override
     public int snapshotBytesMax() {
-        return metadata.featureLevel() >= FeatureRange.LARGE_SNAPSHOTS
-                ? Snapshot.LARGE_STATE_BYTES_MAX
-                : Snapshot.STATE_BYTES_MAX;
+        return Snapshot.LARGE_STATE_BYTES_MAX;
     }
 }

@@ -2,6 +2,7 @@ package io.millrace.controller.quorum;
 
 import akka.actor.typed.ActorRef;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.FeatureRange;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
@@ -18,7 +19,19 @@ public final class MetadataView {
      *     metadata may be arbitrarily stale.
      * @param failure why the view has stopped updating; empty while the replica is healthy
      */
-    public record State(ClusterMetadata metadata, boolean caughtUp, Optional<String> failure) {}
+    public record State(ClusterMetadata metadata, boolean caughtUp, Optional<String> failure) {
+        /**
+         * Returns why this build must not run in the cluster, or empty if it may. A level that is too low is normal
+         * while the replica replays old entries, and in a new cluster until its first broker has registered.
+         */
+        public Optional<String> featureLevelConflict() {
+            int level = metadata.featureLevel();
+            boolean isCurrent = caughtUp && !metadata.brokers().isEmpty();
+            return isCurrent || level > FeatureRange.SUPPORTED.max()
+                    ? FeatureRange.SUPPORTED.conflictWith(level)
+                    : Optional.empty();
+        }
+    }
 
     /** About as many as a metadata log of the default size can hold. */
     private static final int DELETIONS_MAX = 30_000;

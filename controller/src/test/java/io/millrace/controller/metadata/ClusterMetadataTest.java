@@ -428,7 +428,7 @@ class ClusterMetadataTest {
     @ParameterizedTest
     @MethodSource("invalidCommands")
     void invalidCommandIsRejectedByTheStateMachine(MetadataCommand command) {
-        ClusterMetadata metadata = cluster(1, 2, 3);
+        ClusterMetadata metadata = apply(apply(Samples.bootstrapped(), register(1, 2)), register(1, 3));
 
         Applied applied = metadata.apply(5, command);
 
@@ -453,7 +453,8 @@ class ClusterMetadataTest {
                 1, "directory-1", new Endpoint("elsewhere", 1), new Endpoint("elsewhere", 2), Optional.empty());
 
         ClusterMetadata metadata = apply(
-                cluster(1), new MetadataCommand.RegisterBroker(1, Optional.of("c"), Optional.empty(), reassigned));
+                Samples.bootstrapped(),
+                new MetadataCommand.RegisterBroker(1, Optional.of("c"), Optional.empty(), reassigned));
 
         assertThat(metadata.broker(1)).contains(reassigned);
     }

@@ -3,6 +3,7 @@ package io.millrace.controller.metadata;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.Samples;
+import io.millrace.controller.quorum.MetadataView;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -56,7 +57,7 @@ class FeatureLevelTest {
 
         assertRejected(upgrade(1), "never lowered");
         assertRejected(register(2, 1, 1), "install a newer release");
-        assertRejected(register(3, 3, 4), "first run an older release");
+        assertRejected(register(3, 3, 4), "run release 2.2.0");
     }
 
     @Test
@@ -70,6 +71,30 @@ class FeatureLevelTest {
         apply(bootstrap);
         assertThat(metadata.featureLevel()).isEqualTo(2);
         assertThat(metadata.brokers()).containsOnlyKeys(3);
+    }
+
+    @Test
+    void lowLevelStopsABrokerOnlyOnceItHasCaughtUpWithABootstrappedCluster() {
+        apply(upgrade(3));
+        assertThat(conflict(/* caughtUp= */ false)).isEmpty();
+        assertThat(conflict(/* caughtUp= */ true)).get().asString().contains("feature level 3", "run release 2.2.0");
+
+        apply(upgrade(4));
+        assertThat(conflict(/* caughtUp= */ true)).isEmpty();
+
+        metadata = Samples.cluster();
+        assertThat(conflict(/* caughtUp= */ true)).isEmpty();
+    }
+
+    @Test
+    void highLevelStopsABrokerDuringTheReplay() {
+        apply(register(1, 1, 99), register(2, 1, 99), upgrade(99));
+
+        assertThat(conflict(/* caughtUp= */ false)).get().asString().contains("install a newer release");
+    }
+
+    private Optional<String> conflict(boolean caughtUp) {
+        return new MetadataView.State(metadata, caughtUp, Optional.empty()).featureLevelConflict();
     }
 
     private void apply(MetadataCommand... commands) {
@@ -95,19 +120,7 @@ class FeatureLevelTest {
     }
 
     private static MetadataCommand register(int id, int min, int max) {
-        BrokerRegistration base = Samples.broker(id);
         return new MetadataCommand.RegisterBroker(
-                1,
-                Optional.empty(),
-                Optional.empty(),
-                new BrokerRegistration(
-                        id,
-                        base.directoryId(),
-                        base.client(),
-                        base.http(),
-                        base.rack(),
-                        1,
-                        new FeatureRange(min, max),
-                        List.of()));
+                1, Optional.empty(), Optional.empty(), Samples.withLevels(id, new FeatureRange(min, max)));
     }
 }

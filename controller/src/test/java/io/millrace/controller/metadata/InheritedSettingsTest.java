@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 class InheritedSettingsTest {
     private static final Map<String, String> COMPACT = Map.of("topic.cleanup.policy", "compact");
 
-    private static ClusterMetadata cluster(int level, Map<String, String> dynamic, Map<String, String> overrides) {
+    private static ClusterMetadata cluster(Map<String, String> dynamic, Map<String, String> overrides) {
         NavigableMap<String, TopicMetadata> topics = new TreeMap<>();
         for (String name : List.of("t", "t.dlq", TopicName.GROUPS)) {
             topics.put(
@@ -44,7 +44,7 @@ class InheritedSettingsTest {
                 false,
                 MetadataQuorum.UNKNOWN,
                 SecurityMetadata.EMPTY,
-                level,
+                FeatureRange.SUPPORTED.max(),
                 MemberDecisions.NONE,
                 ClusterRole.INITIAL,
                 9);
@@ -56,7 +56,7 @@ class InheritedSettingsTest {
 
     @Test
     void existingTopicsFollowTheDefaultUntilItIsRemoved() {
-        ClusterMetadata compacting = cluster(3, COMPACT, Map.of());
+        ClusterMetadata compacting = cluster(COMPACT, Map.of());
         assertThat(compacting.topics().values())
                 .filteredOn(topic -> !topic.effectiveSettings().isEmpty())
                 .extracting(TopicMetadata::name)
@@ -78,7 +78,7 @@ class InheritedSettingsTest {
 
     @Test
     void overrideWins() {
-        assertThat(cluster(3, COMPACT, Map.of("cleanup.policy", "delete"))
+        assertThat(cluster(COMPACT, Map.of("cleanup.policy", "delete"))
                         .topic("t")
                         .orElseThrow()
                         .effectiveSettings())
@@ -87,25 +87,20 @@ class InheritedSettingsTest {
 
     @Test
     void snapshotStoresTheDefaultOnlyOnce() {
-        Payload snapshot = MetadataCodec.encodeState(cluster(3, COMPACT, Map.of()));
+        Payload snapshot = MetadataCodec.encodeState(cluster(COMPACT, Map.of()));
         assertThat(new String(snapshot.array(), StandardCharsets.UTF_8)).containsOnlyOnce("compact");
     }
 
     @Test
-    void defaultNeedsLevelThreeAndMustFitEveryTopic() {
-        assertThat(InheritedSettings.validate(settings(COMPACT), cluster(3, Map.of(), Map.of())))
+    void defaultMustFitEveryTopic() {
+        assertThat(InheritedSettings.validate(settings(COMPACT), cluster(Map.of(), Map.of())))
                 .isEmpty();
-        assertThat(InheritedSettings.validate(settings(COMPACT), cluster(2, Map.of(), Map.of())))
-                .get()
-                .asString()
-                .contains("needs feature level 3");
         assertThat(InheritedSettings.validate(
-                        settings(COMPACT), cluster(3, Map.of(), Map.of("remote.storage.enable", "true"))))
+                        settings(COMPACT), cluster(Map.of(), Map.of("remote.storage.enable", "true"))))
                 .get()
                 .asString()
                 .contains("conflicts with topic t:");
-        assertThat(InheritedSettings.validate(
-                        settings(Map.of("topic.segment.ms", "x")), cluster(3, Map.of(), Map.of())))
+        assertThat(InheritedSettings.validate(settings(Map.of("topic.segment.ms", "x")), cluster(Map.of(), Map.of())))
                 .isPresent();
     }
 }

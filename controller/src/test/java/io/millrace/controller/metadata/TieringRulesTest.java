@@ -19,25 +19,21 @@ class TieringRulesTest {
             delimiter = '|',
             textBlock =
                     """
-            2 | true  | ''     | TIERED local.retention.ms=100 local.retention.bytes=-1 |
-            2 | true  | ''     | TIERED local.retention.ms=101 retention.ms=-1    |
-            2 | true  | ''     | TIERED local.retention.ms=101                    | exceeds retention.ms of 100
-            2 | true  | ''     | TIERED local.retention.bytes=-1 retention.bytes=5 | unlimited, which exceeds
-            1 | false | ''     | local.retention.ms=101 remote.log.copy.disable=true |
-            1 | true  | ''     | TIERED                                           | features upgrade
-            1 | true  | ''     | remote.upload.interval.ms=1                      | features upgrade
-            1 | true  | ''     | value.schema.validation=none                     | features upgrade
-            2 | false | ''     | key.schema.validation=id                         |
-            2 | false | ''     | TIERED                                           | remote-storage.url
-            2 | false | TIERED | TIERED remote.log.copy.disable=true              |
-            2 | true  | TIERED | TIERED cleanup.policy=compact,delete             | never compacted
-            2 | true  | TIERED | ''                                               | remote.log.copy.disable
-            2 | true  | TIERED | TIERED remote.restore.source=a                   | cannot be changed
-            2 | true  | TIERED remote.restore.source=a | TIERED                   | cannot be changed
+            true  | ''     | TIERED local.retention.ms=100 local.retention.bytes=-1 |
+            true  | ''     | TIERED local.retention.ms=101 retention.ms=-1    |
+            true  | ''     | TIERED local.retention.ms=101                    | exceeds retention.ms of 100
+            true  | ''     | TIERED local.retention.bytes=-1 retention.bytes=5 | unlimited, which exceeds
+            false | ''     | local.retention.ms=101 remote.log.copy.disable=true |
+            false | ''     | key.schema.validation=id                         |
+            false | ''     | TIERED                                           | remote-storage.url
+            false | TIERED | TIERED remote.log.copy.disable=true              |
+            true  | TIERED | TIERED cleanup.policy=compact,delete             | never compacted
+            true  | TIERED | ''                                               | remote.log.copy.disable
+            true  | TIERED | TIERED remote.restore.source=a                   | cannot be changed
+            true  | TIERED remote.restore.source=a | TIERED                   | cannot be changed
             """)
-    void changeIsChecked(int level, boolean hasStore, String before, String after, @Nullable String error) {
-        TieringRules rules =
-                new TieringRules(level, hasStore ? Set.of() : Set.of(2), Map.of(TopicSetting.RETENTION_MS, 100L));
+    void changeIsChecked(boolean hasStore, String before, String after, @Nullable String error) {
+        TieringRules rules = new TieringRules(hasStore ? Set.of() : Set.of(2), Map.of(TopicSetting.RETENTION_MS, 100L));
         TopicMetadata topic = new TopicMetadata("t", 1, new UUID(0, 1), 1, List.of(List.of(1)), parse(before));
         if (error == null) {
             rules.checkAlter(topic, parse(after));

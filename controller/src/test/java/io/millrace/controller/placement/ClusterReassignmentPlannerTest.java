@@ -9,7 +9,6 @@ import io.millrace.controller.balance.ClusterLoad;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.Endpoint;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataCommand.PartitionReassigned;
 import io.millrace.controller.metadata.Reassignment;
@@ -277,8 +276,7 @@ class ClusterReassignmentPlannerTest {
     }
 
     private static BrokerRegistration inRack(int broker, int rack) {
-        Endpoint somewhere = new Endpoint("h", 1);
-        return new BrokerRegistration(broker, "d" + broker, somewhere, somewhere, Optional.of("rack-" + rack));
+        return Samples.broker(broker, "d" + broker, Optional.of("rack-" + rack), 1);
     }
 
     /**

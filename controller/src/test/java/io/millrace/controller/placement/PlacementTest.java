@@ -11,7 +11,6 @@ import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.balance.SimulatedLeaders;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.Endpoint;
 import io.millrace.controller.metadata.MetadataCommand;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -253,9 +252,8 @@ class PlacementTest {
     }
 
     private static ClusterMetadata with(ClusterMetadata metadata, int id, String rack, double capacity) {
-        Endpoint somewhere = new Endpoint("h", 1);
-        BrokerRegistration broker = new BrokerRegistration(
-                id, "d" + id, somewhere, somewhere, Optional.of(rack).filter(name -> !name.isEmpty()), capacity);
+        BrokerRegistration broker =
+                Samples.broker(id, "d" + id, Optional.of(rack).filter(name -> !name.isEmpty()), capacity);
         return apply(metadata, new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), broker));
     }
 

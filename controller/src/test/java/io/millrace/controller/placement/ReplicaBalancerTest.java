@@ -11,7 +11,6 @@ import io.millrace.controller.balance.SimulatedLeaders;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.Endpoint;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -294,14 +293,10 @@ class ReplicaBalancerTest {
     }
 
     private static ClusterMetadata withBroker(ClusterMetadata metadata, int id, Optional<String> rack, int capacity) {
-        Endpoint somewhere = new Endpoint("h", 1);
         return apply(
                 metadata,
                 new MetadataCommand.RegisterBroker(
-                        1,
-                        Optional.empty(),
-                        Optional.empty(),
-                        new BrokerRegistration(id, "d" + id, somewhere, somewhere, rack, capacity)));
+                        1, Optional.empty(), Optional.empty(), Samples.broker(id, "d" + id, rack, capacity)));
     }
 
     /**

@@ -195,15 +195,6 @@ class MetadataCodecTest {
     }
 
     @Test
-    void snapshotExceeds64MiBOnlyFromLevel3() {
-        MetadataStateMachine machine = new MetadataStateMachine(Set.of(1));
-        machine.restore(MetadataCodec.encodeState(
-                Samples.apply(Samples.cluster(), new MetadataCommand.BootstrapFeatureLevel(1, 2, Samples.broker(1)))));
-
-        assertThat(machine.snapshotBytesMax()).isEqualTo(64 << 20);
-    }
-
-    @Test
     void snapshotKeepsQuotasByClientId() {
         ClusterMetadata metadata = Samples.cluster();
         for (MetadataCommand command : SECURITY_COMMANDS) {

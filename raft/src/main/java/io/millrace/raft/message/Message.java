@@ -102,8 +102,7 @@ public sealed interface Message {
     record RebuildRequest(NodeId from, NodeId to, long term, long incarnation) implements Message {}
 
     /**
-     * The leader's response to a message from an incarnation that a later one has replaced. Release 2.1.0 drops it as
-     * invalid.
+     * The leader's response to a message from an incarnation that a later one has replaced.
      *
      * @param incarnation the replaced incarnation of the receiver
      */

@@ -19,11 +19,11 @@ public enum EntryType {
     DIGEST(5),
     /** The current time on the leader's clock, for use by the state machine. */
     TIME(6),
-    /** A new manifest of the partition's remote log. The state machine defines the payload. Needs feature level 2. */
+    /** A new manifest of the partition's remote log. The state machine defines the payload. */
     MANIFEST(7),
-    /** The seal of a partition in a read-only cluster. The state machine defines the payload. Needs feature level 3. */
+    /** The seal of a partition in a read-only cluster. The state machine defines the payload. */
     SEAL(8),
-    /** The leader's decision to forget producer state. The state machine defines the payload. Needs feature level 4. */
+    /** The leader's decision to forget producer state. The state machine defines the payload. */
     EVICTION(9);
 
     private static final EntryType LATEST = EVICTION;

@@ -13,7 +13,10 @@ import java.util.List;
 record Handshake(String clusterId, PeerId from, int to, Kind kind) {
     /** The purpose of a connection. The ordinals are sent between brokers. */
     enum Kind {
-        /** The only connection of a broker of release 2.0.0, which sends no kind. */
+        /**
+         * The only connection of a broker of release 2.0.0, which sends no kind. It is accepted so that a new broker
+         * can read the feature level of such a cluster, and exit with the instructions for an upgrade.
+         */
         LEGACY,
         MAIN,
         /** An additional connection for the frames of data groups. */

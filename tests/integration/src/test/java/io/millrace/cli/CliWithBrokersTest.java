@@ -77,7 +77,7 @@ class CliWithBrokersTest {
         assertThat(cliJson("cluster features --json")).isEqualTo(JSON.readTree(get(1, "/api/v1/features")));
         assertThat(cli("cluster features upgrade").out()).isEqualTo("the feature level is already 4\n");
         assertThatThrownBy(() -> client.admin().upgradeFeatures(5))
-                .hasMessageContaining("broker 1 supports levels 1 to 4");
+                .hasMessageContaining("broker 1 supports only level 4");
     }
 
     @Test

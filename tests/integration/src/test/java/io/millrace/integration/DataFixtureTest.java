@@ -1,11 +1,8 @@
 package io.millrace.integration;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.cli.MillraceCli;
-import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.TransactionDescription;
 import io.millrace.client.admin.recovery.StandbyAdmin.SealTarget;
@@ -32,10 +29,7 @@ import io.millrace.protocol.standby.ClusterRole.Kind;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.StoppedClusters;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -67,6 +61,9 @@ import org.junit.jupiter.params.provider.MethodSource;
 /**
  * Opens a data directory of each supported feature level, as the release that introduced the level wrote it. If this
  * test fails, users cannot upgrade: fix the code, and never replace a released fixture.
+ *
+ * <p>The fixture {@link #UPGRADED} has the same contents in the oldest formats. Release 1.0.0 created it. Release 2.2.0
+ * then raised it to level 4 one level at a time, and used each feature at the first level that had it.
  */
 @Tag("slow")
 @Timeout(120)
@@ -86,23 +83,25 @@ class DataFixtureTest {
     private static final int GAP_END = 1_000;
     private static final int LAST_JOB = 1_000;
 
-    static IntStream levels() {
-        return IntStream.rangeClosed(FeatureRange.SUPPORTED.min(), FeatureRange.SUPPORTED.max());
+    private static final String UPGRADED = "upgraded-from-level-1";
+
+    static Stream<String> fixtures() {
+        IntStream levels = IntStream.rangeClosed(FeatureRange.SUPPORTED.min(), FeatureRange.SUPPORTED.max());
+        return Stream.concat(Stream.of(UPGRADED), levels.mapToObj(DataFixtureTest::nameOf));
     }
 
     @ParameterizedTest
-    @MethodSource("levels")
-    void fixtureKeepsItsContents(int level, @TempDir Path store, @TempDir Path backup) throws IOException {
+    @MethodSource("fixtures")
+    void fixtureKeepsItsContents(String name, @TempDir Path store) throws IOException {
         try (EmbeddedCluster cluster =
                         StoppedClusters.create(Map.of(STORE_URL, store.toUri().toString()));
                 MillraceClient client = cluster.client()) {
-            unzip(fixture(level), StoppedClusters.dataDirectory(cluster));
-            if (level >= FeatureRange.TIERED_STORAGE) {
-                unzip(storeFixture(level), store);
-            }
+            unzip(fixture(name), StoppedClusters.dataDirectory(cluster));
+            unzip(storeFixture(name), store);
             cluster.startBroker(1);
 
-            assertThat(client.admin().describeFeatures().level()).isEqualTo(level);
+            assertThat(nameOf(client.admin().describeFeatures().level()))
+                    .isEqualTo(name.equals(UPGRADED) ? nameOf(4) : name);
             checkRecords(client);
             checkGroups(client);
             checkScheduledMessage(client);
@@ -112,51 +111,18 @@ class DataFixtureTest {
                         transaction.send(record("orders", "eu", "new")).join());
             }
             assertThat(read(client, "routed", 3)).containsExactly("0:a", "1:c", "2:new");
-            if (level < FeatureRange.SCHEMAS) {
-                assertThat(client.schemas().list("", true)).isEmpty();
-                assertThatThrownBy(() -> client.schemas().alterSettings("", Map.of("mode", "IMPORT"), List.of(), false))
-                        .hasMessageContaining("features upgrade");
-            }
-            if (level < FeatureRange.COMMIT_PAUSE) {
-                checkBackupBeforeTheUpgrade(cluster, backup);
-            }
-            if (level >= FeatureRange.LANES) {
-                checkLanes(client);
-            }
-            checkRoleAndSeal(client, level);
-            checkFairQueueSettings(client, level);
-            checkTiering(client, level);
-            checkQuotas(client, level);
+            checkLanes(client);
+            checkRoleAndSeal(client);
+            checkTiering(client);
+            checkQuotas(client, name);
         }
     }
 
     @Test
     void brokerWithoutAStoreRefusesTieredTopics() throws IOException {
         try (EmbeddedCluster cluster = StoppedClusters.create(Map.of())) {
-            unzip(fixture(FeatureRange.TIERED_STORAGE), StoppedClusters.dataDirectory(cluster));
+            unzip(fixture(UPGRADED), StoppedClusters.dataDirectory(cluster));
             assertThatThrownBy(() -> cluster.startBroker(1)).hasMessageContainingAll("payments is tiered", STORE_URL);
-        }
-    }
-
-    private static void checkBackupBeforeTheUpgrade(EmbeddedCluster cluster, Path backup) {
-
-        var out = new ByteArrayOutputStream();
-        var environment = Map.of("XDG_CONFIG_HOME", backup.toString());
-        var console =
-                new Console(InputStream.nullInputStream(), out, new PrintStream(out, true, UTF_8), environment, false);
-        MillraceCli.run(console, "backup", "create", "--to", backup.toString(), "-b", cluster.bootstrap());
-        assertThat(out.toString(UTF_8)).contains("created restore point 1").doesNotContain("can be partial");
-    }
-
-    private static void checkFairQueueSettings(MillraceClient client, int level) {
-        Map<String, String> settings =
-                Map.of("priority", "9", "priority.strict", "true", "fairness.key", "key", "fairness.max.leases", "1");
-        if (level < FeatureRange.LANES) {
-            settings.forEach((name, value) -> assertThatThrownBy(
-                            () -> client.queueAdmin().alterGroup("workers", Map.of(name, value)))
-                    .hasMessageContainingAll(name + " needs feature level 3", "features upgrade"));
-        } else {
-            assertThat(client.queueAdmin().alterGroup("workers", settings)).containsAllEntriesOf(settings);
         }
     }
 
@@ -191,33 +157,21 @@ class DataFixtureTest {
                         .anyMatch(entry -> entry.getShareGroup().getLanesCount() > 0);
     }
 
-    private static void checkRoleAndSeal(MillraceClient client, int level) {
-        if (level < FeatureRange.STANDBY) {
-            assertThat(client.standby().status().role()).isEqualTo(ClusterRole.INITIAL);
-            assertThatThrownBy(() -> client.standby().describe()).hasMessageContaining("features upgrade");
-            ClusterRole demoted =
-                    ClusterRole.INITIAL.next(Kind.DEMOTED, "fixture").withPeer(PEER);
-            assertThatThrownBy(() -> client.standby().changeRole(demoted)).hasMessageContaining("features upgrade");
-            return;
-        }
+    private static void checkRoleAndSeal(MillraceClient client) {
         assertThat(client.standby().describe().role())
                 .isEqualTo(new ClusterRole(Kind.PRIMARY, 2, 7, PEER, 0, "fixture"));
         sendToSealed(client, "new");
         assertThat(read(client, "sealed", GAP_END + 2)).containsExactly("0:common", "1000:later", "1001:new");
     }
 
-    private static void checkQuotas(MillraceClient client, int level) {
-        if (level < FeatureRange.CLIENT_QUOTAS) {
-            QuotaEntity user = new QuotaEntity("User:alice", "");
-            assertThatThrownBy(() -> client.security().alterQuota(user, HALF_A_THREAD))
-                    .hasMessageContaining("features upgrade");
-            assertThatThrownBy(() -> client.security().alterQuota(IMPORTER, requestPercentage(0)))
-                    .hasMessageContaining("features upgrade");
-            assertThat(client.security().alterQuota(user, requestPercentage(0))).isEqualTo(Quota.NONE);
-            client.admin().upgradeFeatures(FeatureRange.CLIENT_QUOTAS);
-            client.security().alterQuota(IMPORTER, HALF_A_THREAD);
+    private static void checkQuotas(MillraceClient client, String fixture) {
+        Map<QuotaEntity, Quota> expected = new HashMap<>(Map.of(IMPORTER, HALF_A_THREAD));
+        if (fixture.equals(UPGRADED)) { // Its log has the quota command of level 1.
+            expected.put(
+                    new QuotaEntity("User:alice", ""),
+                    new Quota(OptionalLong.empty(), OptionalLong.empty(), OptionalInt.of(5)));
         }
-        assertThat(client.security().listAllQuotas()).isEqualTo(Map.of(IMPORTER, HALF_A_THREAD));
+        assertThat(client.security().listAllQuotas()).isEqualTo(expected);
     }
 
     private static Quota requestPercentage(double limit) {
@@ -246,13 +200,7 @@ class DataFixtureTest {
                 .containsExactly("payer");
     }
 
-    private static void checkTiering(MillraceClient client, int level) {
-        if (level < FeatureRange.TIERED_STORAGE) {
-            assertThatThrownBy(() -> client.admin().alterTopic("payments", TieredRestoreTest.TIERED, List.of()))
-                    .hasMessageContaining("features upgrade");
-            client.admin().upgradeFeatures(FeatureRange.TIERED_STORAGE);
-            tierPayments(client);
-        }
+    private static void checkTiering(MillraceClient client) {
         TieredRestoreTest.awaitOnlyRemote(client, "payments", 4);
         assertThat(read(client, "payments", 4)).containsExactly("2:committed");
     }
@@ -285,7 +233,7 @@ class DataFixtureTest {
     @Test
     @EnabledIfSystemProperty(named = "millrace.fixture.generate", matches = "true")
     void generate(@TempDir Path store) throws IOException {
-        int level = FeatureRange.SUPPORTED.max();
+        String name = nameOf(FeatureRange.SUPPORTED.max());
         Map<String, String> settings = new HashMap<>(SETTINGS);
         settings.put(STORE_URL, store.toUri().toString());
         try (EmbeddedCluster cluster = EmbeddedCluster.start(1, settings);
@@ -316,8 +264,8 @@ class DataFixtureTest {
             cluster.stopBroker(1);
 
             assertThat(due).as("the message must still be pending").isInTheFuture();
-            zip(StoppedClusters.dataDirectory(cluster), fixture(level));
-            zip(store, storeFixture(level));
+            zip(StoppedClusters.dataDirectory(cluster), fixture(name));
+            zip(store, storeFixture(name));
         }
     }
 
@@ -457,12 +405,16 @@ class DataFixtureTest {
         return records;
     }
 
-    private static Path storeFixture(int level) {
-        return Path.of("src/test/fixtures/feature-level-" + level + "-store.zip");
+    private static String nameOf(int level) {
+        return "feature-level-" + level;
     }
 
-    private static Path fixture(int level) {
-        return Path.of("src/test/fixtures/feature-level-" + level + ".zip");
+    private static Path storeFixture(String name) {
+        return Path.of("src/test/fixtures/" + name + "-store.zip");
+    }
+
+    private static Path fixture(String name) {
+        return Path.of("src/test/fixtures/" + name + ".zip");
     }
 
     /** Omits the files that are specific to a process or a machine. */

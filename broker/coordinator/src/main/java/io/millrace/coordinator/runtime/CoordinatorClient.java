@@ -66,7 +66,7 @@ public final class CoordinatorClient<C extends Message, P> {
 
     /** Returns the internal topic, and creates it first if necessary. */
     public CompletionStage<TopicMetadata> ensureTopic(long timeoutMillis) {
-        // The controller chooses the count. Only a controller of release 2.0.0 or earlier uses the requested one.
+        // The controller chooses the count, and ignores the requested one.
         return ensureTopic(CoordinatorCount.DEFAULT, timeoutMillis);
     }
 

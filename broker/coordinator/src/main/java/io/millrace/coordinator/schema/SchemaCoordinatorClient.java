@@ -2,7 +2,6 @@ package io.millrace.coordinator.schema;
 
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.SchemaCommand;
 import io.millrace.coordinator.format.SchemaReply;
@@ -15,7 +14,6 @@ import io.millrace.node.capacity.PerOwner;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.RequestError;
-import io.millrace.node.error.SchemaErrorCode;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.ResolvedSchema;
@@ -37,9 +35,6 @@ import org.jspecify.annotations.Nullable;
 
 /** A client of the schema coordinator, on any broker. Its stages fail with an {@code ApiException}. Thread-safe. */
 public final class SchemaCoordinatorClient implements SchemaSource {
-    public static final String UPGRADE_NEEDED = "schemas and their ACL rules need feature level " + FeatureRange.SCHEMAS
-            + ". Upgrade all brokers, and then run 'millrace cluster features upgrade'";
-
     private static final long TIMEOUT_MILLIS = 5_000;
     private static final int IDS_PER_COMMAND = 10_000;
     private static final long RESOLVED_BYTES_MAX = 64 << 20;
@@ -65,7 +60,7 @@ public final class SchemaCoordinatorClient implements SchemaSource {
 
     /** Returns whether this broker knows of the internal topic, which the first registration creates. */
     boolean exists() {
-        return topicIn(metadata.get()).isPresent();
+        return metadata.get().topic(TopicName.SCHEMAS).isPresent();
     }
 
     /** Returns the current time on the clock that deadlines use. */
@@ -178,23 +173,16 @@ public final class SchemaCoordinatorClient implements SchemaSource {
 
     /** The local metadata may lag, so only a linearizable read proves that the registry is empty. */
     private CompletionStage<Optional<TopicMetadata>> findTopic(boolean create, long deadlineMillis) {
-        Optional<TopicMetadata> known = topicIn(metadata.get());
+        Optional<TopicMetadata> known = metadata.get().topic(TopicName.SCHEMAS);
         if (known.isPresent()) {
             return CompletableFuture.completedFuture(known);
         }
         return latestMetadata.apply(deadlineMillis - nowMillis()).thenCompose(latest -> {
             if (!create) {
-                return CompletableFuture.completedFuture(topicIn(latest));
-            } else if (latest.featureLevel() < FeatureRange.SCHEMAS) {
-                throw SchemaErrorCode.NOT_PERMITTED.exception(UPGRADE_NEEDED);
+                return CompletableFuture.completedFuture(latest.topic(TopicName.SCHEMAS));
             }
             return createTopic().thenApply(Optional::of);
         });
-    }
-
-    /** At an earlier feature level, a topic with this name can only be a user's. */
-    private static Optional<TopicMetadata> topicIn(ClusterMetadata cluster) {
-        return cluster.topic(TopicName.SCHEMAS).filter(topic -> cluster.featureLevel() >= FeatureRange.SCHEMAS);
     }
 
     /** Concurrent callers share one request, which also succeeds if another broker creates the topic first. */

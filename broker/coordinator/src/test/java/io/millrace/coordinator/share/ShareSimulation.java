@@ -158,15 +158,7 @@ final class ShareSimulation {
         this.coordinator = new SimulatedCoordinator<>(
                 network,
                 new ShareCoordinator(
-                        new ShareLimits(
-                                1,
-                                10,
-                                10,
-                                trackedMax,
-                                trackedMax,
-                                4,
-                                scenario == Scenario.FAILING_TENANTS ? 40 : 8,
-                                16),
+                        new ShareLimits(1, 10, 10, trackedMax, trackedMax, 4, readAhead(scenario, bug), 16),
                         1,
                         () -> 1_000_000 + network.nowMillis() + network.random.nextInt(400),
                         (outcome, count) -> {}),
@@ -185,10 +177,13 @@ final class ShareSimulation {
                     record.value().getReset().getCursorsList().forEach(this::onReset);
                     record.value().getLanes().getChunksList().forEach(chunk -> laneKinds.add(chunk.getKind()));
                 });
-        if (scenario != Scenario.PLAIN && bug != Bug.OPENS_NO_LANES) {
-            coordinator.metadata =
-                    bug == Bug.KEEPS_RETRIES_TRACKED ? ShareCommands.WITHOUT_RETRY_LANES : ShareCommands.WITH_LANES;
+    }
+
+    private static int readAhead(Scenario scenario, Bug bug) {
+        if (bug == Bug.OPENS_NO_LANES || bug == Bug.KEEPS_RETRIES_TRACKED) {
+            return 2 * TRACKED_MAX; // Only the messages beyond the read-ahead go to lanes.
         }
+        return scenario == Scenario.FAILING_TENANTS ? 40 : 8;
     }
 
     private boolean isOmitted(StoredShareRecord record) {

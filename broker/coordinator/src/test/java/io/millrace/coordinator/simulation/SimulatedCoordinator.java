@@ -54,7 +54,6 @@ public final class SimulatedCoordinator<C, R, P extends Message> {
     public int failovers;
 
     /** What each coordinator receives after loading. */
-    public ClusterMetadata metadata = ClusterMetadata.EMPTY;
 
     /**
      * @param bug the bug that applies to this coordinator
@@ -236,7 +235,7 @@ public final class SimulatedCoordinator<C, R, P extends Message> {
         }
         Leader next = new Leader(loader.finish(network.nowMillis()));
         leader = next;
-        StateChange<R, P> resumed = next.machine.metadataChanged(metadata, network.nowMillis());
+        StateChange<R, P> resumed = next.machine.metadataChanged(ClusterMetadata.EMPTY, network.nowMillis());
         apply(
                 next,
                 bug.forgetsEffectsInFailover() ? new StateChange<>(resumed.records(), resumed.completions()) : resumed);

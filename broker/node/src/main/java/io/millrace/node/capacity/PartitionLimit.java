@@ -1,11 +1,9 @@
 package io.millrace.node.capacity;
 
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.FeatureRange;
 
 /** The total of the capacity {@code partitions}, which is an estimate from this broker's heap (docs/scale.md). */
 public final class PartitionLimit {
-    private static final long HEAP_BYTES_PER_RUNNING_REPLICA = 80 << 10;
     /** Passive replicas may take about a fifth of the heap. */
     private static final long HEAP_BYTES_PER_PASSIVE_REPLICA = 9 << 10;
 
@@ -14,10 +12,7 @@ public final class PartitionLimit {
     private PartitionLimit() {}
 
     public static long of(ClusterMetadata cluster) {
-        long replicasPerBroker = Runtime.getRuntime().maxMemory()
-                / (cluster.featureLevel() >= FeatureRange.PASSIVATION
-                        ? HEAP_BYTES_PER_PASSIVE_REPLICA
-                        : HEAP_BYTES_PER_RUNNING_REPLICA);
+        long replicasPerBroker = Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_PASSIVE_REPLICA;
         return replicasPerBroker
                 * Math.max(REPLICATION_FACTOR, cluster.activeBrokers().size())
                 / REPLICATION_FACTOR;

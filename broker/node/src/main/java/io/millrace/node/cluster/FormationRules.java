@@ -117,9 +117,9 @@ final class FormationRules {
                     && self.liveBrokers() == 0
                     && (self.cluster().isEmpty() || isCompatible(peer))
                     && !isClusterServing()) {
-                return new Refuse(
-                        describe(peer)
-                                + " runs Millrace 1.0.0, which cannot form a cluster with this version; stop all brokers, and then upgrade them");
+                return new Refuse(describe(peer)
+                        + " runs Millrace 1.0.0; stop all brokers, start them with release 2.2.0,"
+                        + " run 'millrace cluster features upgrade', and then start this release");
             }
         }
         if (self.cluster().isPresent()) {

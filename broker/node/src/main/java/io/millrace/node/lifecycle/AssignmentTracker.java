@@ -1,7 +1,6 @@
 package io.millrace.node.lifecycle;
 
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.TieringRules;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.replica.api.PartitionControl;
@@ -176,8 +175,8 @@ final class AssignmentTracker {
     private Optional<ReplicaSummary> summaryWithoutFiles(ReplicaId id, TopicMetadata topic, Assignment assignment) {
         boolean isNew =
                 host.isBootstrapMember(id, topic) && assignment.reassignment().isEmpty();
-        boolean isLazy = metadata.featureLevel() >= FeatureRange.PASSIVATION
-                && partitionCount > services.settings().get().passivation().eagerPartitions();
+        boolean isLazy =
+                partitionCount > services.settings().get().passivation().eagerPartitions();
         return isNew && isLazy && assignment.mayPassivate()
                 ? Optional.of(ReplicaSummary.ofNewGroup(assignment.brokers()))
                 : Optional.empty();

@@ -5,7 +5,6 @@ import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.node.routing.Leader;
 import io.millrace.partition.hosting.PassivationCheck;
 import io.millrace.partition.hosting.PassivationRequest;
@@ -197,7 +196,7 @@ final class EffectRunner implements LifecycleCore.Probes {
 
     private void sendReports(LifecycleEffect.SendReports send) {
         ActorRef<ReportMessage> peer = peers.get(send.broker());
-        if (peer != null && services.metadata().current().featureLevel() >= FeatureRange.PASSIVATION) {
+        if (peer != null) {
             peer.tell(ReportMessage.of(registry.self.brokerId(), reportAddress, send.batch()));
         }
     }

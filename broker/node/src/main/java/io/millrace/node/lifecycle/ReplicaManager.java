@@ -9,7 +9,6 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.config.PassivationSettings;
@@ -230,11 +229,9 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
     private BrokerConditions readConditions() {
         PassivationSettings settings = services.settings().get().passivation();
         Disk disk = registry.resources.disk();
-        boolean isEnabled = services.metadata().current().featureLevel() >= FeatureRange.PASSIVATION;
         return new BrokerConditions(
-                isEnabled ? settings.activeReplicasMax() : Integer.MAX_VALUE,
+                settings.activeReplicasMax(),
                 settings.idleTimeFor(assignments.replicaCount())
-                        .filter(any -> isEnabled)
                         .map(Duration::toMillis)
                         .orElse(BrokerConditions.NEVER_IDLE),
                 disk.space(),

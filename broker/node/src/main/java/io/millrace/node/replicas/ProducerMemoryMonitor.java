@@ -7,8 +7,6 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import io.millrace.common.serialization.JacksonSerializable;
 import io.millrace.common.serialization.SerialName;
-import io.millrace.controller.metadata.FeatureRange;
-import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.raft.transport.PeerMessaging;
 import java.time.Duration;
@@ -31,7 +29,7 @@ public final class ProducerMemoryMonitor extends AbstractBehavior<ProducerMemory
 
     public sealed interface Command {}
 
-    /** A broker's {@link ProducerMemory#shareBytes}. Needs feature level 4. */
+    /** A broker's {@link ProducerMemory#shareBytes}. */
     @SerialName("producer-memory.share")
     record BrokerShare(int brokerId, long bytes) implements Command, JacksonSerializable {}
 
@@ -43,30 +41,23 @@ public final class ProducerMemoryMonitor extends AbstractBehavior<ProducerMemory
 
     private final int brokerId;
     private final ProducerMemory memory;
-    private final MetadataView metadata;
     private final LongSupplier monotonicMillis;
     private final PeerMessaging messaging;
     /** The shares of the brokers that are over their budgets, including this one. */
     private final Map<Integer, ReceivedShare> shares = new HashMap<>();
 
-    public static Behavior<Command> create(
-            int brokerId, ProducerMemory memory, MetadataView metadata, LongSupplier monotonicMillis) {
+    public static Behavior<Command> create(int brokerId, ProducerMemory memory, LongSupplier monotonicMillis) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             timers.startTimerWithFixedDelay(Check.INSTANCE, CHECK_INTERVAL);
-            return new ProducerMemoryMonitor(context, brokerId, memory, metadata, monotonicMillis);
+            return new ProducerMemoryMonitor(context, brokerId, memory, monotonicMillis);
         }));
     }
 
     private ProducerMemoryMonitor(
-            ActorContext<Command> context,
-            int brokerId,
-            ProducerMemory memory,
-            MetadataView metadata,
-            LongSupplier monotonicMillis) {
+            ActorContext<Command> context, int brokerId, ProducerMemory memory, LongSupplier monotonicMillis) {
         super(context);
         this.brokerId = brokerId;
         this.memory = memory;
-        this.metadata = metadata;
         this.monotonicMillis = monotonicMillis;
         this.messaging = PeerMessaging.of(context.getSystem());
         messaging.register(SERVICE, BrokerShare.class, context.getSelf()::tell);
@@ -90,9 +81,6 @@ public final class ProducerMemoryMonitor extends AbstractBehavior<ProducerMemory
     }
 
     private Behavior<Command> onCheck() {
-        if (metadata.current().featureLevel() < FeatureRange.PRODUCER_EVICTION) {
-            return this; // Without evictions, a refused write could wait for ever.
-        }
         BrokerShare own = new BrokerShare(brokerId, memory.shareBytes());
         if (own.bytes() != ProducerMemory.UNLIMITED || shares.containsKey(brokerId)) {
             messaging.<BrokerShare>refsTo(SERVICE).values().forEach(peer -> peer.tell(own));

@@ -81,6 +81,7 @@ public final class DataDirectory implements AutoCloseable {
         FileChannel lock = null;
         try {
             createDirectories(path);
+            read(path); // Locking writes a file, and a directory of an unsupported release must stay unchanged.
             lock = lock(path);
             Optional<DirectoryMetadata> found = readAndCheck(settings);
             Set<Integer> voters = settings.cluster().metadataVoters();
@@ -177,15 +178,11 @@ public final class DataDirectory implements AutoCloseable {
      *
      * @throws StartupException if the disk fails
      */
-    public synchronized ReplicaTable startReplicaTable(DiskOperations operations) {
+    public ReplicaTable startReplicaTable(DiskOperations operations) {
         ReplicaTable table = null;
         try {
             table = readReplicaTable(operations);
             table.start();
-            if (!metadata.hasReplicaTable()) {
-                write(path, metadata.withReplicaTable());
-                metadata = metadata.withReplicaTable();
-            }
             return table;
         } catch (IOException e) {
             if (table != null) {
@@ -205,7 +202,7 @@ public final class DataDirectory implements AutoCloseable {
         ReplicaTable table = ReplicaTable.read(operations.track(FileStorage.in(path)));
         RedoReplay.Logs logs = RedoReplay.Logs.in(replicas(), Set.of());
         boolean isNew = !isRegistered() && logs.names().isEmpty();
-        if (table.damage().isEmpty() || isNew || !metadata.hasReplicaTable()) {
+        if (table.damage().isEmpty() || isNew) {
             return table;
         }
         String problem = path.resolve(ReplicaTable.FILE).toAbsolutePath() + " "
@@ -325,6 +322,8 @@ public final class DataDirectory implements AutoCloseable {
      */
     public synchronized void register(long index) {
         if (!isRegistered()) {
+            // The controller has accepted this build's levels, although the local metadata may not show that yet.
+            raiseFeatureLevel(FeatureRange.SUPPORTED.min());
             replace(metadata.registered(index));
         }
     }
@@ -419,15 +418,16 @@ public final class DataDirectory implements AutoCloseable {
         DirectoryMetadata metadata;
         try {
             JsonNode json = JSON.readTree(Files.readAllBytes(file));
-            // Releases before 2.2.0 write no checksum.
+            // An operator who corrects the file removes the checksum.
             if (json instanceof ObjectNode fields
                     && fields.has(CHECKSUM)
                     && !fields.remove(CHECKSUM).asText().equals(checksum(fields))) {
                 throw new JsonParseException("its checksum is wrong");
             }
-            int level = json.path("featureLevel").asInt();
+            int level = json.path("featureLevel").asInt(FeatureRange.INITIAL_LEVEL);
             Optional<String> conflict = FeatureRange.SUPPORTED.conflictWith(level);
-            if (level != 0 && conflict.isPresent()) {
+            // Until its registration, a directory has served no partition, and may not know the cluster's level yet.
+            if (conflict.isPresent() && (json.hasNonNull("registeredAt") || level > FeatureRange.SUPPORTED.max())) {
                 throw new StartupException("cannot use " + directory + ": " + conflict.get());
             }
             JsonNode version = json.path("formatVersion");
@@ -503,6 +503,7 @@ public final class DataDirectory implements AutoCloseable {
 
     private static void write(Path path, DirectoryMetadata metadata) throws IOException {
         ObjectNode fields = JSON.valueToTree(metadata);
+        fields.put("hasReplicaTable", true); // Without it, release 2.2.0 would not notice a lost replica table.
         writeJson(path, "broker.json", fields.put(CHECKSUM, checksum(fields)));
     }
 

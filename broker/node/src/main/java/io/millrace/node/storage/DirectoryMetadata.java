@@ -17,9 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param registeredAt a metadata log index at which the directory was registered and held no replica yet; null until
  *     then
  * @param secured whether a broker with security has ever opened the directory
- * @param featureLevel the highest feature level that the broker has seen in the metadata; 0 until then
- * @param hasReplicaTable whether logs without a replica table mean that the table was lost. It is false only in a
- *     directory of a release before 2.2.0, until its first table has been created
+ * @param featureLevel the highest feature level that the cluster is known to have reached; 0 at first
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 record DirectoryMetadata(
@@ -31,8 +29,7 @@ record DirectoryMetadata(
         @JsonProperty("cluster") @Nullable ClusterRecord cluster,
         @JsonProperty("registeredAt") @Nullable Long registeredAt,
         @JsonProperty("secured") @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean secured,
-        @JsonProperty("featureLevel") int featureLevel,
-        @JsonProperty("hasReplicaTable") boolean hasReplicaTable) {
+        @JsonProperty("featureLevel") int featureLevel) {
     static final int FORMAT_VERSION = 6;
 
     DirectoryMetadata {
@@ -49,8 +46,7 @@ record DirectoryMetadata(
                 null,
                 null,
                 false,
-                0,
-                true);
+                0);
     }
 
     DirectoryMetadata withConfiguredVoters(Set<Integer> voters) {
@@ -63,8 +59,7 @@ record DirectoryMetadata(
                 cluster,
                 registeredAt,
                 secured,
-                featureLevel,
-                hasReplicaTable);
+                featureLevel);
     }
 
     DirectoryMetadata withCluster(ClusterRecord record) {
@@ -77,8 +72,7 @@ record DirectoryMetadata(
                 record,
                 registeredAt,
                 secured,
-                featureLevel,
-                hasReplicaTable);
+                featureLevel);
     }
 
     DirectoryMetadata registered(long index) {
@@ -91,8 +85,7 @@ record DirectoryMetadata(
                 cluster,
                 index,
                 secured,
-                featureLevel,
-                hasReplicaTable);
+                featureLevel);
     }
 
     DirectoryMetadata asSecured() {
@@ -105,8 +98,7 @@ record DirectoryMetadata(
                 cluster,
                 registeredAt,
                 true,
-                featureLevel,
-                hasReplicaTable);
+                featureLevel);
     }
 
     DirectoryMetadata withFeatureLevel(int level) {
@@ -119,21 +111,6 @@ record DirectoryMetadata(
                 cluster,
                 registeredAt,
                 secured,
-                level,
-                hasReplicaTable);
-    }
-
-    DirectoryMetadata withReplicaTable() {
-        return new DirectoryMetadata(
-                formatVersion,
-                brokerId,
-                directoryId,
-                clusterName,
-                configuredVoters,
-                cluster,
-                registeredAt,
-                secured,
-                featureLevel,
-                true);
+                level);
     }
 }

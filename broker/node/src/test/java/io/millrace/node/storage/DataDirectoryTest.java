@@ -12,7 +12,6 @@ import io.millrace.raft.log.storage.DiskOperations;
 import io.millrace.raft.log.storage.FileStorage;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.log.table.LossMark;
-import io.millrace.raft.log.table.ReplicaTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -81,6 +80,20 @@ class DataDirectoryTest {
         assertThatThrownBy(() -> open(root, 1, "c"))
                 .isInstanceOf(StartupException.class)
                 .hasMessageContainingAll("feature level " + level, "install a newer release");
+    }
+
+    @Test
+    void newBrokerCanRestartBeforeItsMetadataHasReachedASupportedLevel() {
+        try (DataDirectory directory = open(root, 1, "c")) {
+            directory.bind(CLUSTER);
+            directory.raiseFeatureLevel(FeatureRange.INITIAL_LEVEL);
+        }
+        try (DataDirectory directory = open(root, 1, "c")) {
+            directory.register(3);
+        }
+        try (DataDirectory directory = open(root, 1, "c")) {
+            assertThat(directory.isRegistered()).isTrue();
+        }
     }
 
     @Test
@@ -194,19 +207,13 @@ class DataDirectoryTest {
     }
 
     @Test
-    void missingReplicaTableMarksTheLogsExceptAfterAnUpgrade() throws IOException {
-        open(root, 1, "c").close();
-        Path file = root.resolve("broker.json");
-        Files.writeString(file, Files.readString(file).replace("checksum", "a").replace("hasReplicaTable", "b"));
+    void missingReplicaTableMarksTheLogs() throws IOException {
         Storage log = FileStorage.in(root.resolve("replicas/orders-0~5"));
-
-        for (LossMark expected : List.of(LossMark.NONE, LossMark.TOLERATED)) {
-            try (DataDirectory directory = open(root, 1, "c")) {
-                directory.startReplicaTable(new DiskOperations()).close();
-            }
-            assertThat(LossMark.read(log)).isEqualTo(expected);
-            Files.delete(root.resolve(ReplicaTable.FILE));
+        try (DataDirectory directory = open(root, 1, "c")) {
+            directory.startReplicaTable(new DiskOperations()).close();
         }
+
+        assertThat(LossMark.read(log)).isEqualTo(LossMark.TOLERATED);
     }
 
     @Test

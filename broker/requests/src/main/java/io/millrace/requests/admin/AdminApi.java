@@ -1,7 +1,6 @@
 package io.millrace.requests.admin;
 
 import io.millrace.controller.metadata.ListEdits;
-import io.millrace.controller.metadata.TieringRules;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.schema.SchemaArchive;
 import io.millrace.node.capacity.Capacity;
@@ -360,7 +359,6 @@ public final class AdminApi {
         if (TopicName.isInternal(request.getName())) {
             throw new RequestError.InvalidRequest("name", "internal topics cannot be altered").asException();
         }
-        int featureLevel = topics.uncheckedMetadata().featureLevel();
         checkMessageBytes(request.getName(), request.getSettingsMap());
         Duration timeout = timeout(context);
         return awaitLeaders(
@@ -372,11 +370,7 @@ public final class AdminApi {
                                 .alter(
                                         request.getName(),
                                         request.getSettingsMap(),
-                                        // Kafka's AlterConfigs resets every name, and the controller may run an older
-                                        // release.
-                                        request.getResetSettingsList().stream()
-                                                .filter(name -> !TieringRules.isTooNew(name, featureLevel))
-                                                .toList(),
+                                        request.getResetSettingsList(),
                                         edits,
                                         request.getPartitions(),
                                         assignment(request.getAssignmentList()),

@@ -1,7 +1,6 @@
 package io.millrace.requests.health;
 
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.partition.metrics.LedPartitions;
@@ -28,11 +27,8 @@ public final class TieringHealth {
             Map<ReplicaId, RemoteStatus> uploads,
             LedPartitions leaders) {
         List<Finding> findings = new ArrayList<>();
-        // Brokers exchange their reports, and an older one could not parse the problem's name.
-        if (metadata.featureLevel() >= FeatureRange.TIERED_STORAGE) {
-            storeProblem.ifPresent(problem ->
-                    findings.add(new Finding(Problem.REMOTE_STORAGE_FAILING, "broker " + brokerId, problem)));
-        }
+        storeProblem.ifPresent(
+                problem -> findings.add(new Finding(Problem.REMOTE_STORAGE_FAILING, "broker " + brokerId, problem)));
         uploads.forEach((id, status) -> {
             String subject = id.topic() + "-" + id.partition();
             metadata.topic(id.topic())

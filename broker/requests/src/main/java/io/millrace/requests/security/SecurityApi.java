@@ -1,10 +1,8 @@
 package io.millrace.requests.security;
 
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.SecurityChange;
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.metadata.User;
-import io.millrace.coordinator.schema.SchemaCoordinatorClient;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.config.SecuritySettings;
@@ -71,7 +69,6 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
-import java.util.function.IntSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -97,7 +94,6 @@ public final class SecurityApi {
 
     private final AccessControl access;
     private final Supplier<SecurityMetadata> metadata;
-    private final IntSupplier featureLevel;
     private final ControllerClient controller;
     private final RequestTimeouts timeouts;
     private final SecuritySettings settings;
@@ -108,14 +104,12 @@ public final class SecurityApi {
     public SecurityApi(
             AccessControl access,
             Supplier<SecurityMetadata> metadata,
-            IntSupplier featureLevel,
             ControllerClient controller,
             RequestTimeouts timeouts,
             SecuritySettings settings,
             Function<CertificateId, Optional<Integer>> liveBrokerUsing) {
         this.access = access;
         this.metadata = metadata;
-        this.featureLevel = featureLevel;
         this.controller = controller;
         this.timeouts = timeouts;
         this.settings = settings;
@@ -311,40 +305,24 @@ public final class SecurityApi {
         return access.change(context, Operation.ALTER_CONFIGS, Resource.CLUSTER, "alter-quota", details, () -> {
             QuotaEntity entity = SecurityConversions.entity(request);
             Quota limits = SecurityConversions.limits(request);
-            return submit(quotaChange(entity, limits), "", context).thenApply(done -> {
-                Quota quota =
-                        metadata.get().quotas().getOrDefault(entity, Quota.NONE).alteredBy(limits);
-                return AlterQuotaResponse.newBuilder()
-                        .setQuota(QuotaConversions.toListing(entity, quota))
-                        .build();
-            });
+            return submit(new SecurityChange.AlterEntityQuota(entity, limits), "", context)
+                    .thenApply(done -> {
+                        Quota quota = metadata.get()
+                                .quotas()
+                                .getOrDefault(entity, Quota.NONE)
+                                .alteredBy(limits);
+                        return AlterQuotaResponse.newBuilder()
+                                .setQuota(QuotaConversions.toListing(entity, quota))
+                                .build();
+                    });
         });
-    }
-
-    /** An older broker cannot decode the newer change. Below its level, the removal of a newer limit has no effect. */
-    private SecurityChange quotaChange(QuotaEntity entity, Quota limits) {
-        int level = featureLevel.getAsInt();
-        if (level >= FeatureRange.CLIENT_QUOTAS) {
-            return new SecurityChange.AlterEntityQuota(entity, limits);
-        } else if (entity.hasClientId()
-                || limits.requestPercentage().orElse(0) > 0
-                || limits.controllerMutationRate().orElse(0) > 0) {
-            throw new RequestError.InvalidRequest(
-                            "quota",
-                            "client ids, request_percentage and controller_mutation_rate need feature level "
-                                    + FeatureRange.CLIENT_QUOTAS + ", but the cluster has level " + level
-                                    + "; run 'millrace cluster features upgrade'")
-                    .asException();
-        }
-        return new SecurityChange.AlterQuota(
-                Principal.parse(entity.principal()),
-                new Quota(limits.produceBytesPerSecond(), limits.fetchBytesPerSecond(), limits.connections()));
     }
 
     /** Authorizes and validates a request for {@link #alterQuota}, and changes nothing. */
     public void validateQuota(AlterQuotaRequest request, RequestContext context) {
         access.require(context, Operation.ALTER_CONFIGS, Resource.CLUSTER);
-        var unused = quotaChange(SecurityConversions.entity(request), SecurityConversions.limits(request));
+        var unused = new SecurityChange.AlterEntityQuota(
+                SecurityConversions.entity(request), SecurityConversions.limits(request));
     }
 
     /** Lists the quotas, starting with the default for all users. Requires {@code DESCRIBE_CONFIGS} on the cluster. */
@@ -495,16 +473,7 @@ public final class SecurityApi {
                 context,
                 action,
                 Map.of("acls", rules),
-                () -> submit(change.apply(supported(SecurityConversions.acls(bindings))), "", context));
-    }
-
-    /** An older broker cannot decode a rule for a subject, not even in a request to its controller. */
-    private List<Acl> supported(List<Acl> rules) {
-        if (featureLevel.getAsInt() < FeatureRange.SCHEMAS
-                && rules.stream().anyMatch(rule -> rule.resourceType() == Resource.Type.SUBJECT)) {
-            throw new RequestError.InvalidRequest("acls", SchemaCoordinatorClient.UPGRADE_NEEDED).asException();
-        }
-        return rules;
+                () -> submit(change.apply(SecurityConversions.acls(bindings)), "", context));
     }
 
     /** Authorizes, performs and audits a change to users, ACL rules or revocations. */
@@ -518,8 +487,7 @@ public final class SecurityApi {
 
     private CompletionStage<Void> submit(SecurityChange change, String user, RequestContext context) {
         var unused = metadata.get(); // fails if this broker is not ready
-        boolean isQuota =
-                change instanceof SecurityChange.AlterQuota || change instanceof SecurityChange.AlterEntityQuota;
+        boolean isQuota = change instanceof SecurityChange.AlterEntityQuota;
         Operation operation = isQuota ? Operation.ALTER_CONFIGS : Operation.ALTER;
         return controller
                 .with(access.grant(context, Resource.CLUSTER, operation))

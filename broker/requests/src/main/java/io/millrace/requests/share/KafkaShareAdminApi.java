@@ -134,18 +134,13 @@ public final class KafkaShareAdminApi {
             boolean validateOnly,
             RequestContext caller) {
         backend.requireGroup(caller, Operation.ALTER_CONFIGS, group);
-        backend.requireFeatureLevel(changes);
         if (validateOnly) {
             ShareCoordinatorClient.validate(changes, reset);
             return CompletableFuture.completedFuture(null);
         }
         Map<String, ?> details = Map.of("settings", changes, "reset", reset);
         return access.audited(caller, Resource.group(group), "alter-share-group", details, () -> backend.writer(caller)
-                .alter(
-                        kafkaCommand(group),
-                        changes,
-                        reset.stream().filter(name -> !backend.isTooNew(name)).toList(),
-                        backend.deadline(caller))
+                .alter(kafkaCommand(group), changes, reset, backend.deadline(caller))
                 .thenAccept(done -> {}));
     }
 

@@ -105,7 +105,6 @@ public final class ShareAdminApi {
         return access.change(
                 caller, Operation.ALTER_CONFIGS, Resource.group(group), "alter-share-group", details, () -> {
                     checkName("group", group);
-                    backend.requireFeatureLevel(request.getSettingsMap());
                     return backend.writer(caller)
                             .alter(
                                     command(group),

@@ -1,12 +1,9 @@
 package io.millrace.requests.share;
 
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
-import io.millrace.coordinator.share.state.ShareSettings;
 import io.millrace.coordinator.transfer.PartitionReader;
 import io.millrace.node.capacity.PerOwner;
-import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.RequestListener;
 import io.millrace.node.security.quota.RateQuota;
 import io.millrace.protocol.security.Operation;
@@ -17,7 +14,6 @@ import io.millrace.requests.metadata.TopicLookup;
 import io.millrace.requests.request.AccessControl;
 import io.millrace.requests.request.RequestContext;
 import io.millrace.requests.request.RequestTimeouts;
-import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
 
@@ -56,21 +52,6 @@ public record ShareBackend(
     ShareBackend with(PerOwner<ShareCoordinatorClient> client) {
         return new ShareBackend(
                 access, topics, client, reader, schemas, leaders, fetchQuota, timeouts, nowMillis, executor, metrics);
-    }
-
-    /** Throws {@code INVALID_REQUEST} for a setting that a coordinator of an older release would ignore. */
-    void requireFeatureLevel(Map<String, String> settings) {
-        settings.keySet().stream().filter(this::isTooNew).findAny().ifPresent(name -> {
-            int level = topics.metadata().featureLevel();
-            throw new RequestError.InvalidRequest(
-                            "settings", FeatureRange.needsLevel(name, FeatureRange.KAFKA_4_4_SETTINGS, level))
-                    .asException();
-        });
-    }
-
-    boolean isTooNew(String setting) {
-        return ShareSettings.SINCE_LEVEL_3.contains(setting)
-                && topics.metadata().featureLevel() < FeatureRange.KAFKA_4_4_SETTINGS;
     }
 
     public long deadline(RequestContext caller) {

@@ -4,7 +4,6 @@ import static io.millrace.coordinator.share.state.ShareMessages.command;
 import static io.millrace.requests.group.GroupRequestValidator.check;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.filter.RecordClassifier;
 import io.millrace.coordinator.format.ShareCommand;
@@ -116,7 +115,6 @@ public final class ShareBackupApi {
         var state = SharePortableState.newBuilder().putAllSettings(backup.getSettingsMap());
         backup.getCursorsList().forEach(cursor -> state.addCursors(cursor(cursor)));
         backup.getMessagesList().forEach(message -> state.addMessages(message(message)));
-        backend.requireFeatureLevel(backup.getSettingsMap());
         ShareCoordinatorClient.validate(backup.getSettingsMap(), List.of());
         try {
             addLanes(backup, state);
@@ -177,8 +175,6 @@ public final class ShareBackupApi {
         if (request.getLanesCount() == 0) {
             return;
         }
-        int level = backend.topics().metadata().featureLevel();
-        check(level >= FeatureRange.LANES, "lanes", FeatureRange.needsLevel("this backlog", FeatureRange.LANES, level));
         check(request.getCursorsCount() == 0, "lanes", "must be sent before the request with the cursors");
         var sizes = request.getLanesList().stream()
                 .mapToInt(it -> it.getContent().size())
@@ -192,18 +188,12 @@ public final class ShareBackupApi {
         for (ShareGroupBackup.LaneChunk saved : request.getLanesList()) {
             StoredLaneChunk chunk = StoredLaneChunk.parseFrom(saved.getContent());
             checkClass(chunk.getLevel(), chunk.getFairnessKey());
-            boolean hasRetryLanes = level >= FeatureRange.RETRY_LANES;
-            check(
-                    hasRetryLanes || (!chunk.hasDelivery() && chunk.getRetryAtMillis() == 0),
-                    "lanes",
-                    FeatureRange.needsLevel("a backlog of retries", FeatureRange.RETRY_LANES, level));
             long end = saved.hasEndOffset() ? saved.getEndOffset() : Long.MAX_VALUE;
             OffsetRuns offsets = OffsetRuns.decode(chunk.getOffsets()).between(0, end);
             if (offsets.count() > 0) {
                 state.addLanes(chunk.toBuilder()
                         .setTopicId(idOf(saved.getTopic(), saved.getPartition()))
                         .setPartition(saved.getPartition())
-                        .setOrderedMessages(hasRetryLanes ? chunk.getOrderedMessages() : 0)
                         .setOffsets(offsets.encode()));
             }
         }

@@ -43,7 +43,7 @@ record ShareGroupTransfer(ShareBackupApi shares) implements ItemTransfer {
         return calls.send(request.getName(), command, ShareReply.parser(), ShareReply::getRejected);
     }
 
-    /** Reads a group for the copier of release 2.1.0, which runs during an upgrade and knows only one page. */
+    /** Reads a group for {@code ReadState}, whose result must fit into one call of {@code WriteState}. */
     CompletionStage<StateItem> readAsOnePage(FencedCalls calls, String name) {
         return calls.send(
                         name,

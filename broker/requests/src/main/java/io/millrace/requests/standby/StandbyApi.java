@@ -1,7 +1,6 @@
 package io.millrace.requests.standby;
 
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.cluster.controller.MetadataReader;
@@ -9,7 +8,6 @@ import io.millrace.node.error.ClusterError;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
-import io.millrace.partition.producer.Seal;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.protobuf.StandbyConversions;
@@ -71,7 +69,6 @@ public final class StandbyApi {
         access.require(caller, Operation.DESCRIBE, Resource.CLUSTER);
         if (request.getIncludeTopics()) {
             access.requireSuperUser(caller); // A switch must not rely on a partial list.
-            requireFeatureLevel(FeatureRange.STANDBY);
         }
         ClusterMetadata local = topics.metadata();
         return request.getLinearizable()
@@ -116,7 +113,7 @@ public final class StandbyApi {
                 "offsetGap",
                 request.getOffsetGap());
         return access.asSuperUser(caller, "change-role", details, () -> {
-            requireFeatureLevel(FeatureRange.STANDBY);
+            var unused = topics.metadata(); // fails if this broker is not ready
             ClusterRole next = parse(() -> StandbyConversions.fromProto(request));
             long millis = timeouts.timeoutMillis(caller);
             return controller
@@ -171,10 +168,6 @@ public final class StandbyApi {
     }
 
     private void validate(SealPartitionsRequest.Target target, ClusterRole.Kind kind) {
-        if (target.getDiscardedCount() > 0
-                || (target.hasCheckpointOffset() && target.getCheckpointOffset() != Seal.SAME_CHECKPOINT)) {
-            requireFeatureLevel(FeatureRange.CHECKPOINTS);
-        }
         check(
                 target.getDiscardedList().stream().allMatch(it -> it.getUntil() <= target.getSkipTo()),
                 "can discard records only below skip_to");
@@ -200,15 +193,6 @@ public final class StandbyApi {
         ClusterRole role = access.requireRoleVersion(caller, request.getRoleVersion());
         reports.add(role, parse(() -> StandbyConversions.fromProto(request)));
         return CompletableFuture.completedFuture(ReportProgressResponse.getDefaultInstance());
-    }
-
-    private void requireFeatureLevel(int needed) {
-        int level = topics.metadata().featureLevel();
-        if (level < needed) {
-            throw new RequestError.InvalidRequest(
-                            "request", FeatureRange.needsLevel("a standby or its primary", needed, level))
-                    .asException();
-        }
     }
 
     private static <T> T parse(Supplier<T> conversion) {

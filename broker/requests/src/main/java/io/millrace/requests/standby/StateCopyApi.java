@@ -4,7 +4,6 @@ import static io.millrace.requests.group.GroupRequestValidator.check;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.Fence;
 import io.millrace.coordinator.runtime.CommonMessages;
@@ -107,7 +106,7 @@ public record StateCopyApi(
             return shareGroups.readAsOnePage(calls, request.getName());
         }
         return transfer.read(calls, request).thenApply(item -> {
-            // The copier of release 2.1.0 would take a damaged item for a deleted one.
+            // Without an error, a caller could take a damaged item for a deleted one.
             check(item.getDamage().isEmpty(), "name", item.getDamage());
             return item;
         });
@@ -149,11 +148,6 @@ public record StateCopyApi(
                         () -> withLatestMetadata(caller, latest -> {
                             backend.access().requireWritable(caller);
                             check(
-                                    latest.featureLevel() >= FeatureRange.CHECKPOINTS,
-                                    "gaps",
-                                    FeatureRange.needsLevel(
-                                            "an offset gap", FeatureRange.CHECKPOINTS, latest.featureLevel()));
-                            check(
                                     !request.getTopic().isEmpty() && !TopicName.isInternal(request.getTopic()),
                                     "topic",
                                     "must name a topic that is not internal");
@@ -190,15 +184,10 @@ public record StateCopyApi(
         return new FencedCalls(this, kind, fence, caller, backend.deadline(caller));
     }
 
-    /** The cluster's feature level may be lower, because an operator wants a backup just before raising it. */
     private <T> CompletionStage<T> withLatestMetadata(
             RequestContext caller, Function<ClusterMetadata, CompletionStage<T>> operation) {
         backend.access().requireSuperUser(caller);
-        check(
-                backend.topics().metadata().brokers().values().stream()
-                        .allMatch(it -> it.featureLevels().max() >= FeatureRange.STANDBY),
-                "request",
-                "needs release 2.1.0 or later on all brokers; finish the upgrade");
+        var unused = backend.topics().metadata(); // fails if this broker is not ready
         return reader.read(backend.timeouts().timeoutMillis(caller)).thenComposeAsync(operation, backend.executor());
     }
 }

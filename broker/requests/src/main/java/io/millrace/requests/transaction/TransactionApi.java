@@ -2,7 +2,6 @@ package io.millrace.requests.transaction;
 
 import static io.millrace.requests.transaction.TransactionalProducer.checkId;
 
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.format.TransactionCommand;
 import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.group.state.SubscriptionPatterns;
@@ -208,8 +207,7 @@ public final class TransactionApi {
 
     /**
      * Delays the commits of all transactions while a backup determines its end offsets. A duration of 0 ends the pause.
-     * Requires a super user. Fails with {@code INVALID_REQUEST} if the duration exceeds 30,000 ms, or if the cluster's
-     * feature level is too low.
+     * Requires a super user. Fails with {@code INVALID_REQUEST} if the duration exceeds 30,000 ms.
      */
     public CompletionStage<PauseCommitsResponse> pauseCommits(PauseCommitsRequest request, RequestContext context) {
         long millis = Integer.toUnsignedLong(request.getDurationMillis());
@@ -217,11 +215,8 @@ public final class TransactionApi {
             if (millis > PAUSE_MILLIS_MAX) {
                 String problem = "is " + millis + ", but must be at most " + PAUSE_MILLIS_MAX;
                 throw new RequestError.InvalidRequest("duration_millis", problem).asException();
-            } else if (topics.metadata().featureLevel() < FeatureRange.COMMIT_PAUSE) {
-                String problem = "a pause needs feature level " + FeatureRange.COMMIT_PAUSE
-                        + ". Upgrade all brokers, and then run 'millrace cluster features upgrade'";
-                throw new RequestError.InvalidRequest("duration_millis", problem).asException();
             }
+            var unused = topics.metadata(); // fails if this broker is not ready
             return coordinators(context)
                     .pauseCommits((int) millis, deadline(context))
                     .thenApply(version -> PauseCommitsResponse.newBuilder()

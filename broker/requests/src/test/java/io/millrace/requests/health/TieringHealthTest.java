@@ -25,8 +25,8 @@ class TieringHealthTest {
     }
 
     @Test
-    void nothingIsReportedToOlderBrokers() {
+    void failingStoreIsReported() {
         assertThat(TieringHealth.findings(1, ClusterMetadata.EMPTY, Optional.of("down"), Map.of(), new LedPartitions()))
-                .isEmpty();
+                .hasSize(1);
     }
 }

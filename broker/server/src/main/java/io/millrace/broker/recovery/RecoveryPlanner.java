@@ -75,6 +75,10 @@ final class RecoveryPlanner {
                         + ". If it has run since its report was written, write and distribute the report again");
             }
         }
+        Optional<String> conflict = FeatureRange.SUPPORTED.conflictWith(metadata.featureLevel());
+        if (conflict.isPresent()) {
+            throw new ToolException("cannot use the surviving metadata: " + conflict.get());
+        }
         long index = firstMetadataIndex();
         NavigableMap<String, TopicMetadata> topics = new TreeMap<>();
         metadata.topics().forEach((name, topic) -> topics.put(name, planTopic(topic, index)));
@@ -83,9 +87,7 @@ final class RecoveryPlanner {
                     "the surviving metadata has no topic or partition " + unmatched + "; correct --partition");
         }
         TransactionOutcomes outcomes = new TransactionOutcomes(survivors, partitions);
-        if (metadata.featureLevel() >= FeatureRange.CHECKPOINTS) {
-            topics.replaceAll((name, topic) -> topic.hasInternalName() ? topic : withGaps(topic, outcomes));
-        }
+        topics.replaceAll((name, topic) -> topic.hasInternalName() ? topic : withGaps(topic, outcomes));
         long lastTerm = survivors.stream()
                 .flatMap(survivor -> survivor.logs().values().stream())
                 .mapToLong(log -> log.last().term())

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.Endpoint;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.quorum.MetadataCodec;
 import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
@@ -59,6 +60,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests on the directories of a cluster of five brokers, in which brokers 1 to 3 host one partition. */
 class OfflineToolsTest {
@@ -79,10 +81,9 @@ class OfflineToolsTest {
                         new ClusterIdentity("old", voters, Set.of()), new KnownMembers(0, voters, voters, Map.of())));
                 directory.register(id + 1L);
                 String registered = id == 5 ? "a newer disk" : directory.directoryId();
-                commands.add(new MetadataCommand.RegisterBroker(
+                commands.add(new MetadataCommand.BootstrapFeatureLevel(
                         1,
-                        Optional.empty(),
-                        Optional.empty(),
+                        FeatureRange.SUPPORTED.max(),
                         new BrokerRegistration(id, registered, address, address, Optional.empty())));
             }
         }
@@ -113,6 +114,24 @@ class OfflineToolsTest {
         assertThat(run(0, "log verify " + data(1))).contains("2 of 2 logs are intact");
         assertThat(run(0, recover(1, "--all"))).contains("Lost:      [2, 3, 4, 5]", "from offset 3 on");
         assertThat(run(1, recover(1, "--all --confirm yes"))).contains("does not match");
+        assertThat(files()).isEqualTo(before);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"\"featureLevel\" : 1", "\"featureLevel\" : 3", "\"noLevel\" : 0"})
+    void directoryOfAnOldLevelIsRefusedAndNotChanged(String level) throws IOException {
+        Path file = data(1).resolve("broker.json");
+        Files.writeString(
+                file,
+                Files.readString(file).replace("checksum", "ignored").replaceAll("\"featureLevel\" : \\d+", level));
+        Files.delete(data(1).resolve("lock")); // This process would write the same pid again.
+        Map<Path, String> before = files();
+        String[] remedy = {"run release 2.2.0", "millrace cluster features upgrade"};
+
+        assertThatThrownBy(() -> DataDirectory.open(settings(1))).hasMessageContainingAll(remedy);
+        assertThatThrownBy(() -> DataDirectory.check(settings(1))).hasMessageContainingAll(remedy);
+        assertThat(run(1, recover(1, "--all"))).contains(remedy);
+
         assertThat(files()).isEqualTo(before);
     }
 

@@ -98,8 +98,8 @@ public final class ClusterPair implements AutoCloseable {
         refuseIf(
                 !here.supportsCheckpoints()
                         || !primary.map(ConnectedCluster::supportsCheckpoints).orElse(true),
-                "this copier needs feature level 4 in both clusters. Keep the copier of release 2.1.0 until"
-                        + " you have run 'millrace cluster features upgrade' in each");
+                "this copier needs feature level 4 in both clusters. Run 'millrace cluster features upgrade'"
+                        + " in each, with release 2.2.0");
         Optional<Status> source = primary.map(ConnectedCluster::describe);
         Peer peer = new Peer(
                 source.map(Status::clusterId).orElseGet(() -> KafkaCluster.clusterIdOf(options)), options.address());

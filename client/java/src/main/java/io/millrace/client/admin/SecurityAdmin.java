@@ -173,7 +173,7 @@ public interface SecurityAdmin {
     SortedMap<Principal, Quota> listQuotas();
 
     /**
-     * Changes the quota of a user, of a Kafka client id, or of both. A client id needs feature level 3.
+     * Changes the quota of a user, of a Kafka client id, or of both.
      *
      * @param entity the clients that the quota applies to
      * @param change the limits to change. An absent limit keeps its value, and 0 removes the limit

@@ -9,7 +9,7 @@ import java.util.stream.Stream;
 /**
  * What a standby's copier and the switches between clusters have decided about a partition
  * (docs/design/recovery.md#standby-clusters and docs/design/recovery.md#checkpoints). Each entry has the whole value.
- * It uses version 2, which needs feature level 4, only if version 1 cannot express it:
+ * It uses version 2 only if version 1 cannot express it:
  *
  * <pre>
  * version, 1 byte │ sequence, 8 │ role version, 8 │ version 2: checkpoint offset, 8 │ ranges, 4

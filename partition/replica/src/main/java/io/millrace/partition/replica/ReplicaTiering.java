@@ -18,7 +18,6 @@ import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.partition.replica.remote.UploadRound;
 import io.millrace.partition.replica.remote.UploadScheduler;
 import io.millrace.partition.routing.ReplicaMessage;
-import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.record.RecordBatchFilter;
 import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.LogSlice;
@@ -28,7 +27,6 @@ import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.runtime.RaftCommand;
-import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -128,12 +126,7 @@ final class ReplicaTiering {
                     owner.requestRound();
                 }
                 owner.setFutureTimestamps(state.futureTimestamps());
-                // Earlier releases cannot read a manifest that lists discarded ranges, so they need feature level 4.
-                // Offset gaps are recorded only from that level on, so a recorded gap proves that the cluster has it.
-                owner.setDiscarded(
-                        state.gaps().equals(OffsetGaps.NONE)
-                                ? List.of()
-                                : state.seal().discarded());
+                owner.setDiscarded(state.seal().discarded());
                 TieringPolicy effective =
                         context.disk().space() == DiskSpace.NORMAL ? policy : policy.withoutUploadInterval();
                 owner.next(logState(), effective, state.retention(context.disk().space()), nowMillis, monotonicMillis())

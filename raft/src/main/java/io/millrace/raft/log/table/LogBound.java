@@ -74,7 +74,7 @@ public final class LogBound {
 
     /**
      * Returns whether a log with this last entry must have a compacted log. If its term is later than the table's, the
-     * table is out of date, as after a rollback to release 2.1.0. Retention may have deleted the file meanwhile.
+     * table is out of date. Retention may have deleted the file meanwhile.
      */
     public boolean requiresCompactedLog(LogPosition last) {
         return row != null

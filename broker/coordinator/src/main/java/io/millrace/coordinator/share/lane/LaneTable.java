@@ -64,11 +64,7 @@ public final class LaneTable {
         private final Map<Chunk, StoredLanes.Append.Builder> appends = new LinkedHashMap<>();
         private final long nowMillis;
 
-        private final boolean hasRetryLanes;
-
-        /** @param hasRetryLanes whether the feature level allows the fields for retries */
-        public Appender(long nowMillis, boolean hasRetryLanes) {
-            this.hasRetryLanes = hasRetryLanes;
+        public Appender(long nowMillis) {
             this.nowMillis = nowMillis;
         }
 
@@ -89,7 +85,7 @@ public final class LaneTable {
                         .setRetryAtMillis(id.retryAtMillis())
                         .setDelayMillis(Math.max(0, id.retryAtMillis() - nowMillis));
                 tail = put((message.hasDelivery() ? header.setDelivery(message.getDelivery()) : header).build());
-                tail.isOrdered = hasRetryLanes;
+                tail.isOrdered = true;
                 created.add(tail);
             }
             var append = appends.computeIfAbsent(

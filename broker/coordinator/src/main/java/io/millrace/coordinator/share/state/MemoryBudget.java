@@ -37,7 +37,6 @@ final class MemoryBudget {
 
     private final ShareGroupState state;
     private final ShareLimits limits;
-    private final boolean opensLanes;
     private final int limit;
 
     /**
@@ -48,7 +47,6 @@ final class MemoryBudget {
     MemoryBudget(ShareGroupState state, ShareContext context) {
         this.state = state;
         this.limits = context.limits;
-        this.opensLanes = context.lanesEnabled;
         this.limit =
                 (int) Math.min(limits.groupTrackedMax(), state.reserved + context.tracked.available(state.owner()));
         this.readAhead = Math.max(
@@ -78,7 +76,7 @@ final class MemoryBudget {
     }
 
     boolean cursorsMayFillLanes() {
-        return opensLanes && allows(Use.SCANNING);
+        return allows(Use.SCANNING);
     }
 
     /** Returns whether a deliverable message may now be hidden behind others. It takes linear time in the flows. */
@@ -95,7 +93,7 @@ final class MemoryBudget {
 
     /** Returns whether a message must open a lane, because enough messages like it are tracked. */
     boolean overflows(PartitionKey partition, Lane.Id id) {
-        if (!opensLanes || !isInUse(id.kind())) {
+        if (!isInUse(id.kind())) {
             return false;
         } else if (id.kind() == Kind.KEY) {
             return state.waitingCount() >= readAhead

@@ -29,7 +29,6 @@ final class MessageIntake {
 
     private final ShareGroupState state;
     private final long nowMillis;
-    private final boolean rangesEnabled;
     private final StoredShareMessages.Builder tracked = StoredShareMessages.newBuilder();
     private final LaneTable.Appender lanes;
     /** The latest tracked messages, which become one range. */
@@ -40,10 +39,9 @@ final class MessageIntake {
 
     MessageIntake(ShareGroupState state, ShareContext context) {
         this.state = state;
-        this.rangesEnabled = context.rangesEnabled;
         this.nowMillis = context.nowMillis;
         this.budget = new MemoryBudget(state, context);
-        this.lanes = state.lanes.new Appender(nowMillis, context.retryLanesEnabled);
+        this.lanes = state.lanes.new Appender(nowMillis);
         this.sequence = state.lastSequence();
     }
 
@@ -134,7 +132,7 @@ final class MessageIntake {
         if (!range.isEmpty()) {
             MessageRange added = new MessageRange(range, range.get(0).getDelivery());
             state.add(added);
-            RangeEncoding.add(added, rangesEnabled, tracked);
+            RangeEncoding.add(added, tracked);
             range.clear();
         }
     }

@@ -12,14 +12,8 @@ import java.util.function.Consumer;
 final class RangeEncoding {
     private RangeEncoding() {}
 
-    /**
-     * Adds the messages of a range, with their current delivery state, in the format of the cluster's feature level.
-     */
-    static void add(MessageRange range, boolean rangesEnabled, StoredShareMessages.Builder record) {
-        if (!rangesEnabled) {
-            range.messages.forEach(message -> record.addMessages(withDelivery(message, range.delivery)));
-            return;
-        }
+    /** Adds the messages of a range, with their current delivery state. */
+    static void add(MessageRange range, StoredShareMessages.Builder record) {
         var stored = StoredMessageRange.newBuilder().setFirst(withDelivery(range.stored, range.delivery));
         for (int i = 1; i < range.size(); i++) {
             StoredShareMessage previous = range.messages.get(i - 1);

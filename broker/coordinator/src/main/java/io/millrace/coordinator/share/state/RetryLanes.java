@@ -44,9 +44,7 @@ final class RetryLanes {
     void moveIfNeeded() {
         int delayed = state.index().delayedCount;
         remaining = Math.min(remaining, delayed);
-        if (context.retryLanesEnabled
-                && delayed > remaining
-                && delayed - remaining >= new MemoryBudget(state, context).readAhead) {
+        if (delayed > remaining && delayed - remaining >= new MemoryBudget(state, context).readAhead) {
             int moved = move();
             remaining = moved >= MESSAGES_MAX ? 0 : delayed - moved;
         }
@@ -57,7 +55,7 @@ final class RetryLanes {
                 .filter(this::canMove)
                 .collect(Collectors.groupingBy(this::destinationOf, LinkedHashMap::new, Collectors.toList()));
         byDestination.values().removeIf(ranges -> MessageRange.countMessages(ranges) < CHUNK_MESSAGES_MIN);
-        LaneTable.Appender lanes = state.lanes.new Appender(context.nowMillis, true);
+        LaneTable.Appender lanes = state.lanes.new Appender(context.nowMillis);
         int moved = 0;
         for (Map.Entry<Destination, List<MessageRange>> group : byDestination.entrySet()) {
             Destination to = group.getKey();

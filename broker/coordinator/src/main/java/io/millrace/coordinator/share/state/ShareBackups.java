@@ -68,7 +68,7 @@ public final class ShareBackups {
                 && request.getWithLanes()
                 && (state.lanes.laneCount() > 0 || state.trackedCount() > MESSAGES_MAX)) {
             return exportSnapshot(state.name, takeSnapshot(state), 0, page.addAllCursors(state.cursors.values()));
-        } else if (after == 0 && !request.getWithLanes() && context.retryLanesEnabled) {
+        } else if (after == 0 && !request.getWithLanes()) {
             return exportCopy(state); // A retry could move to a lane between two pages.
         }
         // Each unfinished message below the lanes is tracked, and stays so. The restored group scans the rest again.

@@ -42,13 +42,6 @@ final class ShareContext {
 
     long lastWaitId;
 
-    /** Whether every broker can read lanes. */
-    boolean lanesEnabled;
-    /** Whether every broker can read lanes of retries. */
-    boolean retryLanesEnabled;
-    /** Whether every broker can read ranges of messages and of sequences. */
-    boolean rangesEnabled;
-
     /** Unless it accepts writes, no message changes its status, and no effect starts. */
     ClusterRole role = ClusterRole.INITIAL;
 

@@ -345,7 +345,7 @@ final class ShareGroupState {
             for (int count = 0; rest.hasNext() && count < MESSAGES_PER_RECORD; ) {
                 MessageRange range = rest.next();
                 count += range.size();
-                RangeEncoding.add(range, context.rangesEnabled, chunk);
+                RangeEncoding.add(range, chunk);
             }
             records.add(newRecord().setMessages(chunk));
         }
@@ -415,13 +415,7 @@ final class ShareGroupState {
     private void addSequences(MessageRange range, StoredTransition.Builder transition) {
         InvariantViolation.check(
                 range.equals(ranges.get(range.sequence())), name, "a decision uses no range that was split");
-        if (context.rangesEnabled) {
-            transition.addSequences(range.sequence()).addCounts(range.size());
-            return;
-        }
-        for (int i = 0; i < range.size(); i++) {
-            transition.addSequences(range.sequence() + i);
-        }
+        transition.addSequences(range.sequence()).addCounts(range.size());
     }
 
     /**

@@ -20,7 +20,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -214,15 +213,6 @@ public record ShareSettings(
 
     /** Must come after the definitions. */
     public static final SettingCatalog CATALOG = new SettingCatalog("share group", DEFINED);
-
-    /** The settings that need feature level 3. */
-    public static final Set<String> SINCE_LEVEL_3 = Set.of(
-            DEAD_LETTER_TOPIC.name(),
-            DEAD_LETTER_COPY.name(),
-            PRIORITY,
-            STRICT.name(),
-            FAIRNESS_KEY,
-            KEY_LEASES_MAX.name());
 
     private static final Map<String, String> KAFKA_DEFAULTS = Map.of(
             START.name(),

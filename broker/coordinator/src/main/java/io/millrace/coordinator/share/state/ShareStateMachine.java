@@ -4,7 +4,6 @@ import static io.millrace.coordinator.share.state.ShareMessages.rejected;
 import static io.millrace.coordinator.share.state.ShareMessages.reply;
 
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredDelivery;
@@ -357,9 +356,6 @@ public final class ShareStateMachine
         isDeleted = metadata.deletedTopicIds();
         context.role = metadata.role();
         context.gaps = metadata.offsetGaps();
-        context.lanesEnabled = metadata.featureLevel() >= FeatureRange.LANES;
-        context.retryLanesEnabled = metadata.featureLevel() >= FeatureRange.RETRY_LANES;
-        context.rangesEnabled = metadata.featureLevel() >= FeatureRange.MESSAGE_RANGES;
         for (ShareGroup group : groups.values()) {
             if (!group.state.damaged) {
                 group.removeDeletedTopics(isDeleted);

@@ -29,7 +29,7 @@ class LaneTableTest {
         LaneTable live = new LaneTable();
         LaneTable replayed = new LaneTable();
         for (int offset = 0; offset < keys.size(); offset++) {
-            LaneTable.Appender scan = live.new Appender(0, true);
+            LaneTable.Appender scan = live.new Appender(0);
             scan.add(
                     PARTITION,
                     LANE,

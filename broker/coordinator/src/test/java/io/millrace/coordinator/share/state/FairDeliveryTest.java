@@ -46,7 +46,6 @@ class FairDeliveryTest {
     private ShareLimits limits = new ShareLimits(100, 10, 10, 15_000, 20_000, 20, 1_000, 2_000);
     private ShareStateMachine machine = new ShareStateMachine(limits, 1);
     private long now = 1_000;
-    private ClusterMetadata metadata = ShareCommands.WITH_LANES;
     private long logStart;
     private boolean rescansHang;
     private int wakeUps;
@@ -224,15 +223,11 @@ class FairDeliveryTest {
                 .containsExactly(0, 9);
     }
 
-    /**
-     * The retries cannot go to lanes, because each key has a second message, or because the feature level is too low.
-     */
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void tenantsAtTheBoundAreReportedAndHideOnlyTheirOwnMessages(boolean keyOrdered) {
-        metadata = keyOrdered ? metadata : ShareCommands.WITHOUT_RETRY_LANES;
+    /** The retries cannot go to lanes, because each key has a second message. */
+    @Test
+    void tenantsAtTheBoundAreReportedAndHideOnlyTheirOwnMessages() {
         produce(0, 30_000, i -> new Job(0, "t" + i / 2 % 10, i / 2 + 1));
-        join("ordering=" + (keyOrdered ? "key" : "none"));
+        join("ordering=key");
         releaseAll();
 
         produce(0, 5_000, i -> new Job(0, "healthy", 0));
@@ -476,7 +471,7 @@ class FairDeliveryTest {
         machine = new ShareStateMachine(limits, 1);
         log.forEach(machine::replay);
         machine.start(now, now);
-        collect(machine.metadataChanged(metadata, now));
+        collect(machine.metadataChanged(ClusterMetadata.EMPTY, now));
     }
 
     /** Lists the messages one by one, because a replay does not restore the borders of ranges. */

@@ -8,13 +8,11 @@ import io.millrace.coordinator.format.StoredShareMessages;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.api.Test;
 
 class RangeEncodingTest {
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void messagesSurviveEncoding(boolean rangesEnabled) {
+    @Test
+    void messagesSurviveEncoding() {
         Random random = new Random(1);
         StoredDelivery delivery = StoredDelivery.newBuilder()
                 .setStatus(StoredDelivery.Status.FINISHED)
@@ -32,11 +30,11 @@ class RangeEncodingTest {
                         .build());
             }
             StoredShareMessages.Builder record = StoredShareMessages.newBuilder();
-            RangeEncoding.add(new MessageRange(messages, delivery), rangesEnabled, record);
+            RangeEncoding.add(new MessageRange(messages, delivery), record);
             List<StoredShareMessage> decoded = new ArrayList<>();
             RangeEncoding.forEach(record.build(), decoded::add);
 
-            assertThat(record.getRangesCount()).isEqualTo(rangesEnabled ? 1 : 0);
+            assertThat(record.getRangesCount()).isOne();
             assertThat(decoded)
                     .isEqualTo(messages.stream()
                             .map(it -> it.toBuilder().setDelivery(delivery).build())

@@ -88,7 +88,12 @@ class ShareBackupsTest {
 
     @Test
     void callerThatKnowsNoLanesGetsACursorBeforeThem() {
-        var page = backups.export(source, ShareCommand.Export.getDefaultInstance())
+        var lanes = StoredLanes.newBuilder();
+        source.lanes.chunks().forEach(chunk -> lanes.addChunks(chunk.toStored()));
+        target.write(StoredCursor.newBuilder().setTopicId(5).setPosition(100_000));
+        target.write(ShareGroupState.newRecord().setLanes(lanes));
+
+        var page = backups.export(target, ShareCommand.Export.getDefaultInstance())
                 .getExported()
                 .getState();
 

@@ -2,8 +2,6 @@ package io.millrace.coordinator.share.state;
 
 import static io.millrace.coordinator.share.state.ShareMessages.command;
 
-import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareCommand.Action;
 import io.millrace.coordinator.format.ShareCommand.LeaseAction;
@@ -12,15 +10,11 @@ import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
-import io.millrace.protocol.standby.ClusterRole;
 import java.util.List;
 import java.util.Map;
 
 /** Factories for the commands that tests send. */
 public final class ShareCommands {
-    public static final ClusterMetadata WITH_LANES = atLevel(ClusterMetadata.EMPTY, FeatureRange.RETRY_LANES);
-
-    public static final ClusterMetadata WITHOUT_RETRY_LANES = atLevel(ClusterMetadata.EMPTY, FeatureRange.LANES);
 
     private ShareCommands() {}
 
@@ -118,23 +112,5 @@ public final class ShareCommands {
                         .setDeadLetterTopicId(deadLetterTopicId)
                         .setEndOffset(endOffset)
                         .setRedrive(redrive));
-    }
-
-    private static ClusterMetadata atLevel(ClusterMetadata it, int featureLevel) {
-        return new ClusterMetadata(
-                it.clusterId(),
-                it.controllerEpoch(),
-                it.controllerId(),
-                it.brokers(),
-                it.draining(),
-                it.topics(),
-                it.brokerSettings(),
-                it.rebalancing(),
-                it.quorum(),
-                it.security(),
-                featureLevel,
-                it.members(),
-                ClusterRole.INITIAL,
-                it.appliedIndex());
     }
 }

@@ -33,6 +33,7 @@ import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.standby.ClusterRole.Kind;
 import io.millrace.protocol.v1.ShareGroupPartition;
 import io.millrace.protocol.v1.ShareGroupSummary;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -149,7 +150,7 @@ class ShareStateMachineTest {
     void principalTracksHalfOfTheMessagesAndKeepsItsLeasesAfterAFailover() {
         Owner bob = new Owner("User:bob", false);
         caller = bob;
-        produce(1, 120_000);
+        IntStream.rangeClosed(1, 7_500).forEach(key -> produce(key, 16)); // too few messages of a key for a lane
         join(Map.of("ordering", "key"));
         assertThat(acquire("a", 1)).containsExactly(0L);
         assertThat(machine.load().tracked()).isEqualTo(100_000);
@@ -170,7 +171,7 @@ class ShareStateMachineTest {
         assertThat(acquire("a", 10)).containsExactly(0L, 100_001L);
         settle("a", Action.RELEASE, 0);
         assertThat(acquire("b", 10)).isEmpty();
-        assertThat(machine.load().tracked()).isEqualTo(ShareLimits.DEFAULT.groupTrackedMax());
+        assertThat(machine.load().tracked()).isLessThan(2 * ShareLimits.DEFAULT.readAhead());
         advance(1_000);
         assertThat(acquire("b", 10)).containsExactly(0L);
         settle("b", Action.ACKNOWLEDGE, 0);
@@ -341,9 +342,19 @@ class ShareStateMachineTest {
         advance(10_000);
 
         assertThat(acquire("b", 4)).containsExactly(0L, 3L, 5L, 6L);
-        var before = machine.snapshot("g");
+        var before = snapshotWithSingleMessages();
         failOver();
-        assertThat(machine.snapshot("g")).isEqualTo(before);
+        assertThat(snapshotWithSingleMessages()).isEqualTo(before);
+    }
+
+    /** A replay can divide the same messages into other ranges. */
+    private List<Object> snapshotWithSingleMessages() {
+        List<Object> parts = new ArrayList<>();
+        for (var record : machine.snapshot("g")) {
+            parts.add(record.value().toBuilder().clearMessages().build());
+            RangeEncoding.forEach(record.value().getMessages(), parts::add);
+        }
+        return parts;
     }
 
     @Test
@@ -799,11 +810,29 @@ class ShareStateMachineTest {
         assertThat(log)
                 .map(record -> HexFormat.of().formatHex(record.value().toByteArray()))
                 .containsExactly(
-                        "1a130a110801100539010000000000000040014801", // the message
+                        "1a1512130a110801100539010000000000000040014801", // the message
                         "120408051802", // the cursor
-                        "22100a0101120b080110011a016120b0ea01", // LEASED
-                        "22070a010112020805", // FINISHED
+                        "22130a0101120b080110011a016120b0ea011a0101", // LEASED
+                        "220a0a0101120208051a0101", // FINISHED
                         "2a150a0161120b41434b4e4f574c4544474518052a0100"); // the receipt
+    }
+
+    @Test
+    void recordsWithoutRangesAreReplayed() throws IOException {
+        produce(1, 1);
+        join(Map.of());
+        List<String> recordsOfLevel3 = List.of(
+                "1a130a110801100539010000000000000040014801", // the message
+                "120408051802", // the cursor
+                "22100a0101120b080110011a016120b0ea01"); // LEASED
+        for (String hex : recordsOfLevel3) {
+            log.add(new KeyedRecord<>(
+                    "g", StoredShareRecord.parseFrom(HexFormat.of().parseHex(hex))));
+        }
+        failOver();
+
+        assertThat(acquire("b", 1)).isEmpty();
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
     }
 
     @Test

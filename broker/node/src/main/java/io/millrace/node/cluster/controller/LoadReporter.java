@@ -7,8 +7,6 @@ import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.balance.LoadUpdate;
 import io.millrace.controller.balance.ReportedLoad;
-import io.millrace.controller.metadata.FeatureRange;
-import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.metrics.LedPartitions;
 import java.time.Duration;
 import java.util.concurrent.ThreadLocalRandom;
@@ -35,7 +33,6 @@ public final class LoadReporter {
             int brokerId,
             LedPartitions led,
             BooleanSupplier diskFull,
-            MetadataView metadata,
             ActorRef<ControllerCommand> controller,
             Duration interval,
             LongSupplier monotonicNanos) {
@@ -50,13 +47,8 @@ public final class LoadReporter {
                 if (command == Command.REPORT) {
                     rates.sample(led, monotonicNanos.getAsLong());
                 }
-                boolean incremental = metadata.current().featureLevel() >= FeatureRange.LOAD_UPDATES;
-                LoadUpdate update =
-                        reported.nextUpdate(!incremental || command == Command.REPORT_ALL, diskFull.getAsBoolean());
-                controller.tell(
-                        incremental
-                                ? new ControllerCommand.UpdateLoad(update, replyTo)
-                                : new ControllerCommand.ReportLoad(update.changed()));
+                LoadUpdate update = reported.nextUpdate(command == Command.REPORT_ALL, diskFull.getAsBoolean());
+                controller.tell(new ControllerCommand.UpdateLoad(update, replyTo));
                 return Behaviors.same();
             });
         }));

@@ -150,8 +150,8 @@ public final class AkkaMembers {
      * Reports the plan's unreachable members to Akka's failure detector, and downs members once that has taken effect.
      *
      * <p>The order matters. Akka gossips to every member that it considers reachable, so a member that is downed too
-     * early would learn of it. A broker of release 2.0.0 then restarts, although its partitions may need it. No member
-     * is therefore downed until Akka on this broker has marked all of the members to down as unreachable.
+     * early would learn of it. No member is therefore downed until Akka on this broker has marked all of the members to
+     * down as unreachable.
      */
     void apply(MembershipRules.Plan plan) {
         Set<Incarnation> unreachable = new HashSet<>(plan.unreachable());

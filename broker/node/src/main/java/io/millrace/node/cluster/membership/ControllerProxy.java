@@ -24,7 +24,6 @@ public final class ControllerProxy {
     private final LongSupplier monotonicMillis;
     private final ArrayDeque<Waiting> waiting = new ArrayDeque<>();
     private Optional<ActorRef<ControllerCommand>> controller = Optional.empty();
-    private boolean checksGrants;
     private long neededUntilMillis = Long.MIN_VALUE;
 
     public ControllerProxy(LongSupplier monotonicMillis) {
@@ -41,9 +40,8 @@ public final class ControllerProxy {
 
     synchronized void send(ControllerCommand command) {
         if (controller.isPresent()) {
-            deliver(controller.get(), command);
-        } else if (!(command instanceof ControllerCommand.ReportLoad
-                || command instanceof ControllerCommand.UpdateLoad)) {
+            controller.get().tell(command);
+        } else if (!(command instanceof ControllerCommand.UpdateLoad)) {
             long deadlineMillis = monotonicMillis.getAsLong()
                     + (command instanceof ControllerCommand.Request request
                             ? request.timeoutMillis()
@@ -58,24 +56,15 @@ public final class ControllerProxy {
         }
     }
 
-    /**
-     * Sends the waiting commands, except those whose senders have given up.
-     *
-     * @param checksGrants see {@link MemberState#checksGrants}
-     */
-    synchronized void setController(Optional<ActorRef<ControllerCommand>> current, boolean checksGrants) {
+    /** Sends the waiting commands, except those whose senders have given up. */
+    synchronized void setController(Optional<ActorRef<ControllerCommand>> current) {
         controller = current;
-        this.checksGrants = checksGrants;
         waiting.removeIf(held -> held.deadlineMillis <= monotonicMillis.getAsLong());
         current.ifPresent(found -> {
-            waiting.forEach(held -> deliver(found, held.command));
+            waiting.forEach(held -> found.tell(held.command));
             waiting.clear();
             neededUntilMillis = Long.MIN_VALUE;
         });
-    }
-
-    private void deliver(ActorRef<ControllerCommand> to, ControllerCommand command) {
-        to.tell(command instanceof ControllerCommand.OnBehalfOf wrapped && !checksGrants ? wrapped.request() : command);
     }
 
     synchronized boolean needsController() {

@@ -14,7 +14,6 @@ import java.util.List;
  * @param settled whether it is not shutting down, has working links to all live brokers, and leads no partition that
  *     lags on one of them
  * @param lacksStore whether it has no object store for tiered topics
- * @param checksGrants whether its controller understands {@code OnBehalfOf}, which release 2.0.0 does not
  */
 record MemberState(
         String address,
@@ -24,7 +23,6 @@ record MemberState(
         boolean needsController,
         boolean settled,
         boolean lacksStore,
-        boolean checksGrants,
         Restart restart) {
     /** The broker has not tried to join yet. */
     static final long NONE = -1;
@@ -33,9 +31,12 @@ record MemberState(
     static final long DETACHED = -2;
 
     static final MemberState BOOTING =
-            new MemberState("", NONE, Phase.BOOTING, false, false, false, false, false, Restart.NONE);
+            new MemberState("", NONE, Phase.BOOTING, false, false, false, false, Restart.NONE);
 
     private static final int FIXED_BYTES = 10;
+
+    /** Always set, because release 2.2.0 omits the grants of its requests to a controller without this flag. */
+    private static final int CHECKS_GRANTS = 16;
 
     /** The ordinals are sent between brokers. */
     enum Phase {
@@ -48,13 +49,10 @@ record MemberState(
         LEAVING
     }
 
-    /**
-     * Whether the broker intends to stop. The ordinals are sent between brokers, in two bits that release 2.0.0
-     * ignores.
-     */
+    /** Whether the broker intends to stop. The ordinals are sent between brokers, in two bits. */
     enum Restart {
-        /** The broker runs release 2.0.0. If it is detached, it restarts without notice. */
-        UNKNOWN,
+        /** Never sent. It keeps the other ordinals unchanged. */
+        RESERVED,
         NONE,
         /** The broker is detached, and its {@link RejoinPolicy} allows a restart. */
         WANTED,
@@ -68,7 +66,7 @@ record MemberState(
                 | (needsController ? 2 : 0)
                 | (settled ? 4 : 0)
                 | (lacksStore ? 8 : 0)
-                | (checksGrants ? 16 : 0)
+                | CHECKS_GRANTS
                 | (List.of(Restart.values()).indexOf(restart) << 5);
         return Payload.wrap(ByteBuffer.allocate(FIXED_BYTES + utf8.length)
                 .putLong(generation)
@@ -97,7 +95,6 @@ record MemberState(
                         (flags & 2) != 0,
                         (flags & 4) != 0,
                         (flags & 8) != 0,
-                        (flags & 16) != 0,
                         Restart.values()[(flags >> 5) & 3]);
     }
 }

@@ -232,7 +232,6 @@ public final class MembershipManager {
                 services.proxy.needsController(),
                 settled,
                 !services.hasStore,
-                true,
                 isShuttingDown() ? MemberState.Restart.IMMINENT : rules.restart());
     }
 
@@ -302,12 +301,10 @@ public final class MembershipManager {
                 .map(broker -> broker.id().brokerId())
                 .collect(Collectors.toSet()));
         Optional<LiveBroker> host = rules.controllers(seen).stream().findFirst();
-        services.proxy.setController(
-                host.flatMap(broker -> {
-                    PeerRoute route = routes.get(broker.id().brokerId());
-                    return route == null ? localController() : Optional.of(messaging.refTo(route.peer(), CONTROLLER));
-                }),
-                host.filter(broker -> broker.state().checksGrants()).isPresent());
+        services.proxy.setController(host.flatMap(broker -> {
+            PeerRoute route = routes.get(broker.id().brokerId());
+            return route == null ? localController() : Optional.of(messaging.refTo(route.peer(), CONTROLLER));
+        }));
         if (!own.equals(announced)) {
             services.peers.announce(own.encode());
             if (own.phase() == Phase.UP && announced.phase() != Phase.UP) {

@@ -236,8 +236,7 @@ final class MembershipRules {
         liveById.clear();
         for (LiveBroker broker : seen.live) {
             liveById.put(broker.id.brokerId, broker);
-            boolean stopsUnannounced = broker.state.restart() == Restart.UNKNOWN && !belongs(broker);
-            if (broker.id.equals(self) || (broker.direct && broker.state.phase() == Phase.UP && !stopsUnannounced)) {
+            if (broker.id.equals(self) || (broker.direct && broker.state.phase() == Phase.UP)) {
                 missing.remove(broker.id.brokerId);
             }
         }

@@ -6,10 +6,8 @@ import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.typed.ActorRef;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
-import io.millrace.controller.api.Grant;
 import io.millrace.controller.balance.BrokerLoad;
-import io.millrace.protocol.security.Principal;
-import io.millrace.protocol.security.Resource;
+import io.millrace.controller.balance.LoadUpdate;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
@@ -23,17 +21,6 @@ class ControllerProxyTest {
             TestInbox.<ControllerReply>create().getRef();
 
     @Test
-    void controllerOfAnOlderReleaseGetsTheRequestWithoutItsGrant() {
-        var delete = new ControllerCommand.DeleteTopic("a", 0, 1_000, replyTo);
-        var grant = new Grant(Principal.user("ann"), "10.0.0.1", true, List.of(), Resource.CLUSTER);
-        proxy.setController(Optional.of(controller.getRef()), false);
-
-        proxy.send(new ControllerCommand.OnBehalfOf(grant, delete));
-
-        assertThat(controller.getAllReceived()).containsExactly(delete);
-    }
-
-    @Test
     void commandIsHeldOnlyUntilItsSenderGivesUp() {
         ControllerCommand patient = new ControllerCommand.DeleteTopic("b", 0, 9_000, replyTo);
         proxy.send(new ControllerCommand.DeleteTopic("a", 0, 1_000, replyTo));
@@ -41,14 +28,15 @@ class ControllerProxyTest {
         nowMillis.set(1_000);
         assertThat(proxy.needsController()).isTrue();
 
-        proxy.setController(Optional.of(controller.getRef()), true);
+        proxy.setController(Optional.of(controller.getRef()));
         assertThat(controller.getAllReceived()).containsExactly(patient);
         assertThat(proxy.needsController()).isFalse();
     }
 
     @Test
     void requestAtALostControllerNeedsANewOneButALoadReportDoesNot() {
-        proxy.send(new ControllerCommand.ReportLoad(new BrokerLoad(1, false, List.of())));
+        proxy.send(new ControllerCommand.UpdateLoad(
+                new LoadUpdate(0, true, new BrokerLoad(1, false, List.of()), List.of()), replyTo));
         assertThat(proxy.needsController()).isFalse();
 
         proxy.send(new ControllerCommand.FindRequest(replyTo, replyTo));

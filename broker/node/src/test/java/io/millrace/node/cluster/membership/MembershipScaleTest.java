@@ -56,15 +56,6 @@ class MembershipScaleTest {
     }
 
     @Test
-    void rackWaitsForADetachedBrokerOfRelease2() {
-        SimulatedMembership world = detached(SMALL, RACK.or(id -> id == 5), NONE);
-        world.legacy.add(5);
-        world.run(70_000);
-
-        assertThat(world.restarts).isEmpty();
-    }
-
-    @Test
     void noticeKeepsTheMajoritiesIfBrokersChooseConflictingSets() {
         SimulatedMembership world = detached(SMALL, RACK.or(id -> id == 5), NONE);
         BinaryOperator<Set<Integer>> correct = world.planner;

@@ -137,9 +137,6 @@ final class SimulatedMembership {
     /** The longest time that a broker is gone when it restarts itself. The shortest is half of that. */
     int restartMillisMax;
 
-    /** The brokers that announce no intention to restart, like release 2.0.0. */
-    final Set<Integer> legacy = new TreeSet<>();
-
     private final Set<Integer> voters;
     private final List<List<Integer>> groups = new ArrayList<>();
     private Set<Integer> lastSilent = Set.of();
@@ -345,8 +342,7 @@ final class SimulatedMembership {
                 requestIsWaiting,
                 node.live.values().stream().allMatch(LiveBroker::direct),
                 false,
-                true,
-                legacy.contains(node.id.brokerId()) ? MemberState.Restart.UNKNOWN : node.rules.restart());
+                node.rules.restart());
     }
 
     private void join(Node node, Node sponsor) {

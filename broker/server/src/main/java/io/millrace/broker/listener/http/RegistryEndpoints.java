@@ -136,7 +136,7 @@ final class RegistryEndpoints {
                 .setId(request.imported("id"))
                 .setVersion(request.imported("version"));
         return request.call(api::registerSchema, registration.build())
-                .thenApply(added -> withGuid(object().put("id", added.getId()), added.getGuid()));
+                .thenApply(added -> object().put("id", added.getId()).put("guid", added.getGuid()));
     }
 
     private CompletionStage<?> lookUp(RegistryRequest request) {
@@ -174,15 +174,10 @@ final class RegistryEndpoints {
     private CompletionStage<ObjectNode> getSchema(RegistryRequest request, GetSchemaRequest.Builder selection) {
         return request.call(api::getSchema, selection.build())
                 .thenCompose(found -> withSchema(
-                        withGuid(object(), found.getGuid()),
+                        object().put("guid", found.getGuid()),
                         request,
                         found.getId(),
                         found.getSchema().getDefinition()));
-    }
-
-    /** A coordinator of release 2.0.0 returns no GUID. */
-    private static ObjectNode withGuid(ObjectNode json, String guid) {
-        return guid.isEmpty() ? json : json.put("guid", guid);
     }
 
     /** The registry is part of the cluster, so both have the same id. */
@@ -325,7 +320,7 @@ final class RegistryEndpoints {
     }
 
     private CompletionStage<ObjectNode> toJson(RegistryRequest request, SubjectVersion version) {
-        ObjectNode json = withGuid(name(version).put("id", version.getId()), version.getGuid());
+        ObjectNode json = name(version).put("id", version.getId()).put("guid", version.getGuid());
         if (version.getDeleted()) {
             json.put("deleted", true);
         }

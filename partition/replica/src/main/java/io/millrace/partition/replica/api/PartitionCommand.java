@@ -10,7 +10,6 @@ import io.millrace.protocol.record.DiscardedRange;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.model.Payload;
 import java.util.List;
-import java.util.Objects;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 
@@ -277,13 +276,7 @@ public sealed interface PartitionCommand extends ReplicaMessage {
             List<DiscardedRange> discarded,
             OptionalLong checkpointOffset,
             ActorRef<PartitionReply> replyTo)
-            implements Request, JacksonSerializable {
-        public SealPartition {
-            // A broker of release 2.1.0 omits both.
-            discarded = Objects.requireNonNullElse(discarded, List.of());
-            checkpointOffset = Objects.requireNonNullElse(checkpointOffset, OptionalLong.empty());
-        }
-    }
+            implements Request, JacksonSerializable {}
 
     /** Commands that only a coordinator on the replica's own broker may send. */
     sealed interface Local extends PartitionCommand permits ProduceInTerm, DeleteRecordsBefore {}

@@ -148,7 +148,7 @@ public sealed interface PartitionReply {
 
     /**
      * The request was not executed, because a broker has no memory for more producer state of the partition. Retry
-     * later. Needs feature level 4.
+     * later.
      */
     @SerialName("partition.producer-state-full")
     record ProducerStateFull(long requestId) implements PartitionReply, JacksonSerializable {}
