@@ -100,7 +100,11 @@
     <test.options/>
     <!-- Huge pages and fewer early collections save about a tenth of the CPU time. Other systems ignore them. -->
     <test.memory>-XX:+UseParallelGC -Xms256m -XX:MetaspaceSize=256m -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Xlog:pagesize=off -XX:+DisplayVMOutputToStderr</test.memory>
+    <!-- The JVMs that share a module's slow tests. The fast tests are too short to repay the warm-up of a second one. -->
     <test.processes>1</test.processes>
+    <test.forks>1</test.forks>
+    <!-- Saves a tenth of the fast tier's CPU time. The other tiers and all broker processes verify their classes. -->
+    <test.verifier>-XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote</test.verifier>
     <!-- Most tests are too short to gain from C2. With C1 alone, the default code cache of 48 MiB is too small. -->
     <test.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.compiler>
     <!-- The fast tier. The profiles "slow" and "full" override these. -->
@@ -822,7 +826,7 @@
         <version>3.5.6</version>
         <configuration>
           <!-- With parallelism 1, the default on two cores, every CompletableFuture.*Async call starts a thread. -->
-          <argLine>@{argLine} -Xmx${test.heap} ${test.memory} ${test.compiler} ${test.options} --enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow -Djava.util.concurrent.ForkJoinPool.common.parallelism=2 "-Djava.io.tmpdir=${project.build.directory}"</argLine>
+          <argLine>@{argLine} -Xmx${test.heap} ${test.memory} ${test.compiler} ${test.verifier} ${test.options} --enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow -Djava.util.concurrent.ForkJoinPool.common.parallelism=2 "-Djava.io.tmpdir=${project.build.directory}"</argLine>
           <excludedGroups>${test.excludedTags}</excludedGroups>
           <systemPropertyVariables>
             <sim.scale>${sim.scale}</sim.scale>
@@ -834,7 +838,7 @@
             <akka.actor.testkit.typed.single-expect-default>30 s</akka.actor.testkit.typed.single-expect-default>
             <akka.actor.testkit.typed.default-timeout>30 s</akka.actor.testkit.typed.default-timeout>
           </systemPropertyVariables>
-          <forkCount>${test.processes}</forkCount>
+          <forkCount>${test.forks}</forkCount>
           <trimStackTrace>false</trimStackTrace>
           <redirectTestOutputToFile>true</redirectTestOutputToFile>
           <!-- Timeouts need a separate thread, because CompletableFuture.join cannot be interrupted. -->
@@ -900,6 +904,8 @@
       <properties>
         <test.excludedTags>full</test.excludedTags>
         <sim.scale>10</sim.scale>
+        <test.forks>${test.processes}</test.forks>
+        <test.verifier/>
       </properties>
     </profile>
     <profile>
@@ -908,6 +914,8 @@
       <properties>
         <test.excludedTags/>
         <sim.scale>100</sim.scale>
+        <test.forks>${test.processes}</test.forks>
+        <test.verifier/>
       </properties>
     </profile>
     <profile>

@@ -42,6 +42,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 @Timeout(180)
+@Tag("slow")
 class CliTest {
     private static final OutputStream CLOSED_PIPE = new OutputStream() {
         @Override
@@ -367,7 +368,6 @@ class CliTest {
 
     @Test
     @Timeout(60)
-    @Tag("slow")
     void rejectedLineEndsProduceEvenIfTheInputIsIdle() throws IOException {
         cluster.createTopic("lines", 1);
         cluster.limitRequestsTo(200);
@@ -613,7 +613,6 @@ class CliTest {
     }
 
     @Test
-    @Tag("slow")
     void unknownHostIsReportedInOneLine() {
         // A long timeout allows for slow DNS on a busy machine. The command still fails at the first-contact timeout.
         Result result = run("cluster", "--bootstrap-server", "no-such-host.invalid:9092", "--timeout", "60s");
@@ -654,7 +653,6 @@ class CliTest {
     }
 
     @Test
-    @Tag("slow")
     void waitLeadersWaitsWhileAnyElectionMakesProgress() {
         cluster.createTopic("quickstart", 1);
         cluster.createTopic("orders", 2);

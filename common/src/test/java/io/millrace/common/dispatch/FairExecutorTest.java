@@ -2,6 +2,7 @@ package io.millrace.common.dispatch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.stream.ActorAttributes;
 import akka.stream.Materializer;
@@ -47,6 +48,7 @@ class FairExecutorTest {
     }
 
     @Test
+    @Tag("slow")
     void streamBelongsToTheTenantInItsName() throws Exception {
         ActorTestKit kit = ActorTestKit.create(
                 ConfigFactory.parseString("akka.actor.provider = local").withFallback(ConfigFactory.load()));

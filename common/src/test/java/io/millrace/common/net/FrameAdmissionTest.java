@@ -131,6 +131,7 @@ class FrameAdmissionTest {
         "900000, 20000, 10000",
         "50331648, 20000, 0"
     })
+    @Tag("slow")
     void thousandsOfSlowSendersDelayOnlyTheFirstFrameOfTheirNeighbor(int declared, int sent, int bytesPerSecond) {
         for (int i = 0; i < 2_000; i++) {
             new Client("shared").start(declared, sent);

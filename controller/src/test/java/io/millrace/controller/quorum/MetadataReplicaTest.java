@@ -56,6 +56,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
@@ -65,6 +66,7 @@ import org.slf4j.event.KeyValuePair;
  * Tests the metadata replica of broker 1 with a scripted Raft member. A probe receives its commands, and the test sends
  * its events.
  */
+@Isolated("It checks the log, to which other classes also write")
 class MetadataReplicaTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
     private static final int PROPOSALS_MAX = 3;

@@ -24,6 +24,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the S3 store with invalid URLs, and against a server that misbehaves. */
 @Timeout(60)
+@Tag("slow")
 class S3FaultTest {
     private final HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
     private final String url =
@@ -108,7 +109,6 @@ class S3FaultTest {
     /** The limit is below the socket timeout, which would not end a write or a slow body. */
     @Test
     @Timeout(14)
-    @Tag("slow")
     void stalledBodiesTimeOut() throws IOException {
         server.createContext("/bucket/write", exchange -> {});
         server.createContext("/bucket/read", exchange -> {

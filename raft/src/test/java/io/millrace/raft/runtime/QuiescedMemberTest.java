@@ -2,6 +2,7 @@ package io.millrace.raft.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.FishingOutcomes;
 import akka.actor.testkit.typed.javadsl.ManualTime;
@@ -106,6 +107,7 @@ class QuiescedMemberTest {
     }
 
     @Test
+    @Tag("slow")
     void quiescedLeaderSendsNothingAndHasNoTimer() {
         leadUntilQuiesced();
         advance(AN_HOUR); // a leftover timer from before quiescing may still fire, with no effect

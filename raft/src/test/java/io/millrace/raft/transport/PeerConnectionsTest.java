@@ -88,6 +88,7 @@ class PeerConnectionsTest {
 
     /** From nine brokers on, a timer paces the updates of the routes. */
     @Test
+    @Tag("slow")
     void largeClusterFindsAllRoutesAndDetectsAnExit() throws Exception {
         timeout = SHORT_TIMEOUT;
         loops = 1;
@@ -263,6 +264,7 @@ class PeerConnectionsTest {
     }
 
     @Test
+    @Tag("slow")
     void framesArriveIntactAndInOrderPerSender() throws Exception {
         TestPeer sender = broker(1);
         TestPeer receiver = broker(2);

@@ -7,7 +7,7 @@ import java.util.stream.IntStream;
 /**
  * The size of a test run, which selects the seeds and the mutants of all simulations (docs/simulation.md).
  *
- * @param percent the share of the full run, from {@code -Dsim.scale}: 1 in the fast tier, and 10 in CI
+ * @param percent the share of the full run, from {@code -Dsim.scale}: 1 in the fast tier, and 10 in CI's gate
  * @param firstSeed where the consecutive seeds start, from {@code -Dsim.from}
  * @param replayedSeed the only seed to run, from {@code -Dsim.seed}
  */
@@ -15,7 +15,7 @@ public record Scale(int percent, int firstSeed, OptionalInt replayedSeed) {
     public static final Scale CURRENT =
             new Scale(property("sim.scale").orElse(1), property("sim.from").orElse(1), property("sim.seed"));
 
-    private static final int CI_PERCENT = 10;
+    private static final int GATE_PERCENT = 10;
     private static final int SEEDS_MIN = 2;
 
     public Scale {
@@ -56,9 +56,12 @@ public record Scale(int percent, int firstSeed, OptionalInt replayedSeed) {
                 .toList();
     }
 
-    /** Returns whether the run has enough seeds for a test to demand that rare events have occurred. */
+    /** Returns how many of its declared tries a property test makes: a tenth in the fast tier, and otherwise all. */
+int tries(int declared) { return Math.min(declared, shareOf(declared * (100 / GATE_PERCENT))); }
+
+/** Returns whether the run has enough seeds for a test to demand that rare events have occurred. */
     public boolean hasManySeeds() {
-        return percent >= CI_PERCENT && replayedSeed.isEmpty();
+        return percent >= GATE_PERCENT && replayedSeed.isEmpty();
     }
 
     /** Returns whether the tests of large clusters and logs use their published sizes. */

@@ -38,7 +38,13 @@ class ScaleTest {
         assertThat(percent(300).sample(cases)).isEqualTo(cases);
     }
 
-    @Property(tries = 2)
+    @Test
+void onlyTheFastTierReducesTheTriesOfPropertyTests() {
+assertThat(List.of(1, 10, 100)).map(scale -> percent(scale).tries(300)).containsExactly(30, 300, 300);
+assertThat(percent(1).tries(1)).isOne();
+}
+
+@Property(tries = 20)
     @AddLifecycleHook(SeedCheck.class)
     void propertyTestsUseTheFirstSeed(@ForAll long unused) {}
 

@@ -60,11 +60,13 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.KeyValuePair;
 
 /** Tests a coordinator with a probe as its partition and a manual clock. */
 @Tag("slow")
+@Isolated("It checks the log, to which other classes also write")
 class GroupCoordinatorTest {
     private static final ActorTestKit KIT = ActorTestKit.create(
             ManualTime.config().withFallback(ConfigFactory.parseString("akka.actor.provider = local")));

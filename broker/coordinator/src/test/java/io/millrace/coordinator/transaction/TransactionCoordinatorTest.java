@@ -16,8 +16,10 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.slf4j.LoggerFactory;
 
+@Isolated("It checks the log, to which other classes also write")
 class TransactionCoordinatorTest {
     @Test
     void damagedIdIsLoggedAgainAfterACheckpoint() {

@@ -15,7 +15,9 @@ import java.time.Duration;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 
+@Isolated("It checks the log, to which other classes also write")
 class DiskMonitorTest {
     private static final ActorTestKit KIT = ActorTestKit.create(
             "disk",

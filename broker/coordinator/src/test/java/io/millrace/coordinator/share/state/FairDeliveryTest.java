@@ -281,6 +281,7 @@ class FairDeliveryTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"", "tenant"})
+    @Tag("slow")
     void blockedKeyWithALongBacklogDoesNotStopOtherKeys(String fairnessKey) {
         produce(0, BACKLOG, i -> new Job(0, "", i % 100 == 99 ? i : 1));
         join("ordering=key", "priority=", "fairness.key=" + fairnessKey);
@@ -306,6 +307,7 @@ class FairDeliveryTest {
     }
 
     @Test
+    @Tag("slow")
     void tenantWithManyRecordKeysKeepsItsShareBesideOneWithFew() {
         produce(0, BACKLOG, i -> new Job(0, "noisy", 1 + i % 50));
         join("ordering=key");
