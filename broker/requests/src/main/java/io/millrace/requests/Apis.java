@@ -214,6 +214,7 @@ public record Apis(
         AdminApi admin = new AdminApi(
                 access,
                 backend.topics(),
+                backend.metadataReader(),
                 backend.controllerClient(),
                 backend.leaders(),
                 backend.inspection(),

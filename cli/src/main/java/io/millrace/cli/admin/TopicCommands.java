@@ -202,8 +202,8 @@ public final class TopicCommands implements Runnable {
                     List.copyOf(parseAssignment(this, assign).values());
             int replicaCount = replicationFactor == null ? Admin.REPLICATION_FACTOR_DEFAULT : replicationFactor;
             int count = partitions != null ? partitions : assignment.isEmpty() ? USE_DEFAULT : assignment.size();
+            NewTopic newTopic = new NewTopic(topic, count, replicaCount, assignment, settings);
             try {
-                NewTopic newTopic = new NewTopic(topic, count, replicaCount, assignment, settings);
                 TopicDescription created =
                         awaitLeaders(this, client, client.admin().createTopic(newTopic, LEADER_WAIT));
                 console.report(
@@ -220,7 +220,7 @@ public final class TopicCommands implements Runnable {
                 }
                 console.err().println("millrace: " + topic + " already exists");
                 if (json) {
-                    TopicDescription existing = client.admin().describeTopic(topic);
+                    TopicDescription existing = client.admin().createTopicIfAbsent(newTopic);
                     console.report(toJson(existing).line());
                 }
             }

@@ -64,6 +64,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -435,6 +436,13 @@ public final class FakeBroker {
         @Override
         public void describeTopic(DescribeTopicRequest request, StreamObserver<DescribeTopicResponse> observer) {
             respond(observer, () -> {
+                Optional<Topic> stale = cluster.staleTopics.get(request.getName());
+                if (stale != null && !request.getLinearizable()) {
+                    return DescribeTopicResponse.newBuilder()
+                            .setTopic(stale.orElseThrow(() -> FakeCluster.error(
+                                    Status.Code.NOT_FOUND, ErrorReason.UNKNOWN_TOPIC, null, Map.of())))
+                            .build();
+                }
                 Topic topic = cluster.describe(request.getName());
                 DescribeTopicResponse.Builder described =
                         DescribeTopicResponse.newBuilder().setTopic(topic);

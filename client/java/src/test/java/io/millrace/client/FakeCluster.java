@@ -41,6 +41,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
@@ -99,6 +100,9 @@ public final class FakeCluster implements AutoCloseable {
 
     /** The create-topic requests received, in order. */
     public final List<CreateTopicRequest> created = new CopyOnWriteArrayList<>();
+
+    /** What the brokers still know of some topics. Only a linearizable DescribeTopic request sees the current state. */
+    final Map<String, Optional<Topic>> staleTopics = new ConcurrentHashMap<>();
 
     final Set<Integer> drained = ConcurrentHashMap.newKeySet();
 

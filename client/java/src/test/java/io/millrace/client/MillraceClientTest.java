@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.millrace.client.admin.Admin;
+import io.millrace.client.admin.NewTopic;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.Consumer;
@@ -18,6 +19,7 @@ import io.millrace.client.producer.ProducerSettings;
 import io.millrace.protocol.Bytes;
 import io.millrace.testing.Await;
 import java.time.Duration;
+import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -54,6 +56,29 @@ class MillraceClientTest {
         MillraceException failure = failureOf(fixture.client.reader("orders", 0).fetch(4));
         assertThat(failure.errorCode()).isEqualTo(ErrorCode.OFFSET_OUT_OF_RANGE);
         assertThat(failure.metadata()).containsEntry("earliest_offset", "0").containsEntry("latest_offset", "3");
+    }
+
+    @Test
+    void createTopicIfAbsentNeverReturnsADeletedTopic() {
+        cluster.createTopic("orders", 1);
+        cluster.staleTopics.put("orders", Optional.of(cluster.describe("orders")));
+        Admin admin = fixture.client.admin();
+        admin.deleteTopic("orders");
+        assertThat(admin.createTopicIfAbsent(new NewTopic("orders", 2, 3)).partitions())
+                .hasSize(2);
+        assertThat(admin.createTopicIfAbsent(new NewTopic("orders", 5, 3)).partitions())
+                .hasSize(2);
+    }
+
+    @Test
+    void createTopicIfAbsentReturnsATopicThatTheBrokerDoesNotKnowYet() {
+        cluster.createTopic("orders", 1);
+        cluster.staleTopics.put("orders", Optional.empty());
+        assertThat(fixture.client
+                        .admin()
+                        .createTopicIfAbsent(new NewTopic("orders", 2, 3))
+                        .partitions())
+                .hasSize(1);
     }
 
     @Test

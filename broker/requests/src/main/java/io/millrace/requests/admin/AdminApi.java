@@ -6,6 +6,7 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.schema.SchemaArchive;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.cluster.controller.ControllerClient;
+import io.millrace.node.cluster.controller.MetadataReader;
 import io.millrace.node.config.LiveSettings;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.RequestError;
@@ -79,6 +80,7 @@ public final class AdminApi {
 
     private final AccessControl access;
     private final TopicLookup topics;
+    private final MetadataReader metadataReader;
     private final ControllerClient controllerClient;
     private final LeaderView leaders;
     private final InspectionService inspection;
@@ -93,6 +95,7 @@ public final class AdminApi {
     public AdminApi(
             AccessControl access,
             TopicLookup topics,
+            MetadataReader metadataReader,
             ControllerClient controllerClient,
             LeaderView leaders,
             InspectionService inspection,
@@ -109,6 +112,7 @@ public final class AdminApi {
         this.access = access;
         this.settings = settings;
         this.topics = topics;
+        this.metadataReader = metadataReader;
         this.controllerClient = controllerClient;
         this.leaders = leaders;
         this.inspection = inspection;
@@ -491,12 +495,21 @@ public final class AdminApi {
     /**
      * Returns a topic and the state that each partition's leader reports. A partition has no state if its leader does
      * not respond within 3 seconds. Requires {@code DESCRIBE} on the topic. Fails with {@code UNKNOWN_TOPIC}, or with
-     * {@code OVERLOADED} if too many replicas are being inspected.
+     * {@code OVERLOADED} if too many replicas are being inspected. A linearizable request can also fail with
+     * {@code CONTROLLER_UNAVAILABLE}.
      */
     public CompletionStage<DescribeTopicResponse> describeTopic(DescribeTopicRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.topic(request.getName()));
-        TopicMetadata topic = topics.topic(request.getName());
         Duration timeout = timeout(context);
+        if (!request.getLinearizable()) {
+            return describe(topics.topic(request.getName()), timeout);
+        }
+        return metadataReader
+                .read(timeout.toMillis())
+                .thenCompose(current -> describe(topics.topic(request.getName()), timeout));
+    }
+
+    private CompletionStage<DescribeTopicResponse> describe(TopicMetadata topic, Duration timeout) {
         Duration inspectionTimeout = timeout.compareTo(DESCRIBE_TIMEOUT_MAX) < 0 ? timeout : DESCRIBE_TIMEOUT_MAX;
         Topic.Builder described = Topic.newBuilder();
         Supplier<List<ReplicaId>> leaderReplicas =

@@ -1,6 +1,5 @@
 package io.millrace.client.admin;
 
-import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
@@ -78,29 +77,15 @@ public interface Admin {
      * Creates a topic unless it already exists. An existing topic keeps its partitions and settings, and the caller
      * then needs no permission to create it.
      *
+     * <p>The call sees every creation and deletion that completed before it. It therefore needs a majority of the
+     * metadata voters, even if the topic exists.
+     *
      * @param topic the topic to create
      * @return the new or the existing topic
-     * @throws MillraceException with the errors of {@link #createTopic(NewTopic)}, except TOPIC_ALREADY_EXISTS
+     * @throws MillraceException with the errors of {@link #createTopic(NewTopic)}, except TOPIC_ALREADY_EXISTS;
+     *     UNKNOWN_TOPIC if other clients both create and delete the topic during the call
      */
-    default TopicDescription createTopicIfAbsent(NewTopic topic) {
-        try {
-            return describeTopic(topic.name());
-        } catch (MillraceException e) {
-            rethrowUnless(ErrorCode.UNKNOWN_TOPIC, e);
-        }
-        try {
-            return createTopic(topic);
-        } catch (MillraceException e) {
-            rethrowUnless(ErrorCode.TOPIC_ALREADY_EXISTS, e);
-            return describeTopic(topic.name());
-        }
-    }
-
-    private static void rethrowUnless(ErrorCode expected, MillraceException e) {
-        if (e.errorCode() != expected) {
-            throw e;
-        }
-    }
+    TopicDescription createTopicIfAbsent(NewTopic topic);
 
     /**
      * Creates a topic with an explicit wait for leaders. A topic with thousands of partitions may need a longer wait

@@ -215,14 +215,6 @@ final class Operator {
     /** A route does not follow a recreated topic, so it is recreated too. */
     void recreateTarget() {
         sites.primary().run("topic delete " + Workload.TARGET);
-        // A broker that has not learned of the deletion would make createTopicIfAbsent skip the creation.
-        for (int id : sites.primary().ids()) {
-            Await.until("broker " + id + " has deleted the topic", () -> sites.primary()
-                    .brokers
-                    .get(id, "/api/v1/topics/" + Workload.TARGET + "/partitions/0")
-                    .filter(response -> response.statusCode() == 404)
-                    .isPresent());
-        }
         createTopic(Workload.TARGET, Workload.INITIAL_PARTITIONS, initialSettings(Workload.TARGET));
         if (plan.has(Feature.ROUTE)) {
             client().routes().delete(ROUTE);

@@ -123,6 +123,32 @@ public final class DefaultAdmin implements Admin {
         return AdminResponses.topic(topic);
     }
 
+    /** Both lookups are linearizable, because a broker that lags can still have a deleted topic, or lack a new one. */
+    @Override
+    public TopicDescription createTopicIfAbsent(NewTopic topic) {
+        DescribeTopicRequest lookup = DescribeTopicRequest.newBuilder()
+                .setName(topic.name())
+                .setLinearizable(true)
+                .build();
+        try {
+            return describe(lookup);
+        } catch (MillraceException e) {
+            rethrowUnless(ErrorCode.UNKNOWN_TOPIC, e);
+        }
+        try {
+            return createTopic(topic);
+        } catch (MillraceException e) {
+            rethrowUnless(ErrorCode.TOPIC_ALREADY_EXISTS, e);
+            return describe(lookup);
+        }
+    }
+
+    private static void rethrowUnless(ErrorCode expected, MillraceException e) {
+        if (e.errorCode() != expected) {
+            throw e;
+        }
+    }
+
     @Override
     public RestoredTopic restoreTopic(TopicRestore restore) {
         RestoreTopicRequest request = RestoreTopicRequest.newBuilder()
@@ -195,8 +221,10 @@ public final class DefaultAdmin implements Admin {
 
     @Override
     public TopicDescription describeTopic(String name) {
-        DescribeTopicRequest request =
-                DescribeTopicRequest.newBuilder().setName(name).build();
+        return describe(DescribeTopicRequest.newBuilder().setName(name).build());
+    }
+
+    private TopicDescription describe(DescribeTopicRequest request) {
         var response = Futures.await(caller.read(AdminServiceGrpc.getDescribeTopicMethod(), request));
         return AdminResponses.topic(response.getTopic(), response.getPartitionsList(), response.getRemoteUrl());
     }
