@@ -6,12 +6,16 @@ import io.millrace.cluster.chaos.Fault;
 import io.millrace.cluster.chaos.FaultPlan;
 import io.millrace.cluster.combined.client.ClientThread;
 import io.millrace.cluster.combined.client.Clients;
+import io.millrace.cluster.combined.client.IdleTopics;
 import io.millrace.cluster.combined.client.Readers;
 import io.millrace.cluster.combined.client.Workload;
 import io.millrace.cluster.combined.model.Event;
 import io.millrace.cluster.combined.model.Event.Finished;
+import io.millrace.cluster.combined.model.Event.Lookup;
 import io.millrace.cluster.combined.model.Event.Note;
+import io.millrace.cluster.combined.model.Event.Required;
 import io.millrace.cluster.combined.model.Event.SwitchKind;
+import io.millrace.cluster.combined.model.History;
 import io.millrace.cluster.combined.model.History.Timed;
 import io.millrace.cluster.combined.model.Model;
 import io.millrace.cluster.combined.model.Rule;
@@ -28,6 +32,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** One run: load with faults and operations, then each planned switch, then a calm period, and then the drain. */
 final class CombinedRun implements AutoCloseable {
@@ -44,6 +50,8 @@ final class CombinedRun implements AutoCloseable {
             Feature.KAFKA_TRANSACTIONS,
             Feature.DELAYS,
             Feature.HALF_MESSAGES);
+    private static final int FAIRNESS_CASES_MIN = 5;
+    private static final int CONTESTS_MAX = 5;
     private static final int SMALL_BACKLOG = 50;
     private static final int PROBES_PER_SECOND = 3;
 
@@ -194,7 +202,8 @@ final class CombinedRun implements AutoCloseable {
         long calmAt = workload.history.now();
         ClientThread healthyTenant = clients.startHealthyTenant();
         clients.burstWithin(CALM_MILLIS / 3);
-        Thread.sleep(CALM_MILLIS);
+        clients.writeIdleTopicsAndInvalidRecords();
+        Thread.sleep(Math.max(0, CALM_MILLIS - (workload.history.now() - calmAt) / 1_000));
         Await.until("each writer succeeds", () -> workload.notExercisedSince(calmAt, WRITERS), List::isEmpty);
         inspector.sampleMechanisms();
         clients.stopWriters();
@@ -205,8 +214,25 @@ final class CombinedRun implements AutoCloseable {
                 () -> Await.until("all scheduled messages are finished", this::scheduledMessages, List::isEmpty));
 
         new Readers(workload, sites.primary().client()).scanAll("the last scan", true);
-        drain(isSkipped, healthyTenant);
+        if (workload.plan.has(Feature.PASSIVATION)) {
+            Await.until(IdleTopics.TRIMMED + " is passive", () -> inspector.isPassive(IdleTopics.TRIMMED));
+        }
+        requireCases();
+        drain(clients, isSkipped, healthyTenant);
         Await.untilAsserted(inspector::describeTopics);
+    }
+
+    private void requireCases() {
+        History history = workload.history;
+        Stream.of(Lookup.values()).forEach(lookup -> history.add(new Required(Rule.REPORTED_STATE, lookup.name(), 1)));
+        Workload.GROUPS.stream()
+                .filter(workload.plan::has)
+                .forEach(group -> history.add(new Required(Rule.REPORTED_STATE, group.name(), 1)));
+        if (workload.plan.has(Feature.PRIORITIES, Feature.FAIRNESS)) {
+            Workload.QUEUES.stream()
+                    .filter(workload.plan::has)
+                    .forEach(group -> history.add(new Required(Rule.FAIRNESS, group.name(), FAIRNESS_CASES_MIN)));
+        }
     }
 
     private List<ScheduledMessage> scheduledMessages() {
@@ -221,12 +247,17 @@ final class CombinedRun implements AutoCloseable {
      * Waits until the model expects nothing more, or until the list of what it expects has stopped changing. The healthy
      * tenant keeps writing while a backlog shrinks, because that is when it can be held up.
      */
-    private void drain(Predicate<Violation> isSkipped, ClientThread healthyTenant) throws InterruptedException {
+    private void drain(Clients clients, Predicate<Violation> isSkipped, ClientThread healthyTenant)
+            throws InterruptedException {
         Set<List<Violation>> earlier = new HashSet<>();
         int backlog = Integer.MAX_VALUE;
+        int contests = 0;
         for (long progressNanos = System.nanoTime(); ; ) {
             boolean isWriting = healthyTenant.isAlive();
             Await.untilAsserted(inspector::describeLags);
+            Await.untilAsserted(inspector::listTopics);
+            Await.untilAsserted(inspector::searchFiles);
+            clients.lookUpAllOffsets();
             List<Timed<Event>> events = workload.history.events();
             List<Violation> pending = Model.checkLastEpoch(events).stream()
                     .filter(Violation::pending)
@@ -244,6 +275,16 @@ final class CombinedRun implements AutoCloseable {
             if (isDone || System.nanoTime() - progressNanos > STALL_NANOS) {
                 workload.history.add(new Finished(events.size()));
                 return;
+            }
+            Set<Rule> open = pending.stream().map(Violation::rule).collect(Collectors.toSet());
+            // A second backlog could fill a group's memory, and fairness is not promised then.
+            if (open.contains(Rule.FAIRNESS) && !open.contains(Rule.QUEUE_PROGRESS) && contests < CONTESTS_MAX) {
+                contests++;
+                sites.faults.log("healthy jobs compete with a backlog");
+                clients.runContest();
+            }
+            if (open.contains(Rule.COMPACTION) && workload.plan.has(Feature.COMPACTION)) {
+                new Readers(workload, sites.primary().client()).scanAll("the scan for superseded records", true);
             }
             Thread.sleep(CHECK_INTERVAL_MILLIS);
         }

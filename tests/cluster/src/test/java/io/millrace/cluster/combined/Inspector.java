@@ -5,21 +5,31 @@ import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.RouteDescription;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.queue.ShareGroupDescription;
+import io.millrace.cluster.combined.client.IdleTopics;
 import io.millrace.cluster.combined.client.Workload;
+import io.millrace.cluster.combined.model.Event.CommitReported;
 import io.millrace.cluster.combined.model.Event.Described;
 import io.millrace.cluster.combined.model.Event.Lag;
+import io.millrace.cluster.combined.model.Event.Listed;
 import io.millrace.cluster.combined.model.Event.Note;
+import io.millrace.cluster.combined.model.Event.Stored;
 import io.millrace.cluster.combined.model.Event.Trimmed;
 import io.millrace.cluster.combined.model.History;
 import io.millrace.cluster.combined.model.Position;
 import io.millrace.cluster.combined.model.Rule;
 import io.millrace.cluster.combined.plan.Feature;
+import java.io.IOException;
 import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -44,12 +54,17 @@ record Inspector(Workload workload, Sites sites) {
             Map.entry("share_messages_total\\S*\"lost", "jobs removed before their delivery"),
             Map.entry("transactions_ended_total\\S*timeout", "transaction timeouts"));
 
+    private static final Pattern RECORD_ID = Pattern.compile("\\{\"id\":(\\d+),");
+
     void sampleMechanisms() {
         Site site = sites.primary();
         for (int id : site.ids()) {
             String page =
                     site.brokers.get(id, "/metrics").map(HttpResponse::body).orElse("");
             METRICS.forEach((metric, name) -> {
+                if (name.equals(Feature.COMPACTION.name()) && !workload.plan.has(Feature.COMPACTION)) {
+                    return; // Every run compacts an idle topic, which meets few other features.
+                }
                 if (Pattern.compile("millrace_" + metric + "\\S* [0-9.]*[1-9]")
                         .matcher(page)
                         .find()) {
@@ -120,6 +135,12 @@ record Inspector(Workload workload, Sites sites) {
                                     .sum(),
                             0));
                     workload.history.add(new Note(group + ": " + partitions));
+                    partitions.forEach(each -> workload.history.add(new CommitReported(
+                            group.name(),
+                            new Position(
+                                    each.partition().topic(),
+                                    each.partition().partition(),
+                                    each.committedOffset().orElse(-1)))));
                 });
         Workload.QUEUES.stream().filter(workload.plan::has).forEach(group -> {
             ShareGroupDescription queue = client.queueAdmin().describeGroup(group.name());
@@ -138,6 +159,50 @@ record Inspector(Workload workload, Sites sites) {
             workload.history.add(new Lag("the route", route.lag(), route.expiredRecords()));
             workload.history.add(new Note(route.toString()));
         }
+    }
+
+    void listTopics() {
+        workload.history.add(new Listed(sites.primary().client().admin().listTopics(false).stream()
+                .map(TopicDescription::name)
+                .collect(Collectors.toSet())));
+    }
+
+    /** Returns whether all replicas of a topic's first partition are passive. */
+    boolean isPassive(String topic) {
+        return sites.primary()
+                .brokers
+                .partition(1, topic, 0)
+                .map(page -> Set.copyOf(page.path("replicas").findValuesAsText("state")))
+                .equals(Optional.of(Set.of("PASSIVE")));
+    }
+
+    /** Searches the files of the idle topics for the values of records. Throws if a broker deletes a file meanwhile. */
+    void searchFiles() throws IOException {
+        for (String topic : IdleTopics.ALL) {
+            Set<Long> ids = new TreeSet<>();
+            for (int broker : sites.primary().ids()) {
+                for (Path file : filesOf(broker, topic)) {
+                    RECORD_ID
+                            .matcher(Files.readString(file, StandardCharsets.ISO_8859_1))
+                            .results()
+                            .forEach(match -> ids.add(Long.parseLong(match.group(1))));
+                }
+            }
+            workload.history.add(new Stored(topic, ids));
+        }
+    }
+
+    private List<Path> filesOf(int broker, String topic) throws IOException {
+        List<Path> files = new ArrayList<>();
+        try (var replicas =
+                Files.newDirectoryStream(sites.primary().brokers.dataOf(broker).resolve("replicas"), topic + "-*")) {
+            for (Path replica : replicas) {
+                try (Stream<Path> paths = Files.walk(replica)) {
+                    paths.filter(Files::isRegularFile).forEach(files::add);
+                }
+            }
+        }
+        return files;
     }
 
     /** Only damaged files and failing disks justify an error in a broker's log. */

@@ -141,6 +141,7 @@ final class Switches {
             }
         });
         standby.run("standby status");
+        Clients.writeToStandby(workload, standby.client());
         return since;
     }
 
@@ -267,7 +268,9 @@ final class Switches {
             site.brokers.killAndWipe(id);
         }
         String dryRun = runRecover(survivor, List.of());
-        runRecover(survivor, List.of("--confirm", dryRun.substring(dryRun.lastIndexOf(' ') + 1)));
+        // A partition that was never written can have no files. One survivor cannot know that the others had none
+        // either, so the plan calls it empty. The model still requires all records from before safeBefore.
+        runRecover(survivor, List.of("--allow-empty", "--confirm", dryRun.substring(dryRun.lastIndexOf(' ') + 1)));
         clients.close();
         site.brokers.startAll(List.of(survivor));
         site.brokers.startAll(lost);

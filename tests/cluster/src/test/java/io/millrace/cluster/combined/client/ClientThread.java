@@ -51,7 +51,16 @@ public final class ClientThread {
 
     /** Faults cause many errors, so only those that no fault explains are failures. */
     void report(Throwable error) {
-        StringBuilder text = new StringBuilder(name);
+        String text = name + describe(error);
+        if (isRunning()) {
+            workload.history.add(
+                    UNEXPECTED_ERROR.matcher(text).find() ? new Failure(Rule.HEALTH, text) : new Note(text));
+        }
+    }
+
+    /** Returns the codes or classes and the messages of an error and its causes. */
+    static String describe(Throwable error) {
+        StringBuilder text = new StringBuilder();
         for (Throwable cause = error; cause != null; cause = cause.getCause()) {
             text.append(": ")
                     .append(
@@ -61,12 +70,7 @@ public final class ClientThread {
                     .append(' ')
                     .append(cause.getMessage());
         }
-        if (isRunning()) {
-            workload.history.add(
-                    UNEXPECTED_ERROR.matcher(text).find()
-                            ? new Failure(Rule.HEALTH, text.toString())
-                            : new Note(text.toString()));
-        }
+        return text.toString();
     }
 
     boolean isRunning() {

@@ -1,14 +1,28 @@
 package io.millrace.cluster.combined.client;
 
 import io.millrace.client.MillraceClient;
+import io.millrace.client.producer.BatchCompression;
 import io.millrace.cluster.ProcessCluster;
+import io.millrace.cluster.combined.model.Event;
+import io.millrace.cluster.combined.model.Event.Lookup;
 import io.millrace.cluster.combined.model.Event.Note;
 import io.millrace.cluster.combined.model.Event.QueueScanned;
+import io.millrace.cluster.combined.model.Event.Read;
+import io.millrace.cluster.combined.model.History;
+import io.millrace.cluster.combined.model.History.Timed;
 import io.millrace.cluster.combined.plan.Feature;
+import io.millrace.cluster.combined.plan.Plan;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.testing.Await;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.Random;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /** The running writers and readers of one epoch. */
 public final class Clients implements AutoCloseable {
@@ -21,8 +35,11 @@ public final class Clients implements AutoCloseable {
     private final NativeProtocol own;
     private final KafkaProtocol kafka;
     private final Writers writers;
+    private final Readers readers;
+    private final OffsetMonitor monitor;
     private final List<ClientThread> threads = new CopyOnWriteArrayList<>();
     private final List<ClientThread> writerThreads;
+    private final List<ClientThread> monitorThreads = new ArrayList<>();
     private volatile boolean writing = true;
 
     /** Starts the clients that the plan has. The name of the epoch selects their random choices. */
@@ -33,12 +50,20 @@ public final class Clients implements AutoCloseable {
         own = new NativeProtocol(client, workload.plan.has(Feature.FOLLOWER_READS));
         kafka = new KafkaProtocol(String.join(",", cluster.addresses()));
         writers = new Writers(workload, client);
+        readers = new Readers(workload, client);
+        monitor = new OffsetMonitor(workload.history, client, cluster.addresses());
         startWriters();
         writerThreads = new ArrayList<>(threads);
         // The producers of half messages keep running after the other writers, because they must respond to checks.
         Workload.TOPICS.forEach(
                 topic -> startIf(Feature.HALF_MESSAGES, thread -> writers.prepare(thread, topic, () -> writing)));
-        startReaders(new Readers(workload, client));
+        startReaders();
+        for (Lookup lookup : Lookup.values()) {
+            monitorThreads.add(new ClientThread(
+                    workload,
+                    lookup + " lookups after " + epoch,
+                    thread -> monitor.lookUp(lookup, Plan.pick(thread.random, readers.partitions()))));
+        }
     }
 
     private void startWriters() {
@@ -50,7 +75,7 @@ public final class Clients implements AutoCloseable {
         startIf(Feature.DELAYS, writers::delay);
     }
 
-    private void startReaders(Readers readers) {
+    private void startReaders() {
         start(Readers.OBSERVER, readers::observe);
         start("scans", readers::rescan);
         for (int member = 1; member <= MEMBERS_PER_GROUP; member++) {
@@ -107,6 +132,62 @@ public final class Clients implements AutoCloseable {
         return threads.get(threads.size() - 1);
     }
 
+    /** Writes the idle topics, and makes the writes that a healthy cluster must refuse. */
+    public void writeIdleTopicsAndInvalidRecords() {
+        new IdleTopics(writers, own, kafka).setUp();
+        if (workload.plan.has(Feature.TRANSACTIONS)) {
+            Refusal.FENCED.require(workload, () -> writers.commitAfterFencing(own));
+        }
+        if (workload.plan.has(Feature.KAFKA_TRANSACTIONS)) {
+            Refusal.FENCED.require(workload, () -> writers.commitAfterFencing(kafka));
+        }
+    }
+
+    /** Sends a record to a standby, which must refuse it. */
+    public static void writeToStandby(Workload workload, MillraceClient standby) {
+        Random random = workload.plan.random("standby");
+        Refusal.STANDBY.require(workload, () -> {
+            try (Protocol.Sender sender =
+                    new NativeProtocol(standby, false).sender(Optional.empty(), BatchCompression.NONE)) {
+                Refusal.STANDBY.send(workload, sender, workload.ordinaryRecord(random));
+            }
+        });
+    }
+
+    /** Records the offsets of all partitions, including the idle ones, with each kind of request. */
+    public void lookUpAllOffsets() {
+        List<TopicPartition> partitions = new ArrayList<>(readers.partitions());
+        IdleTopics.REMAINING.forEach(topic -> partitions.add(new TopicPartition(topic, 0)));
+        for (Lookup lookup : Lookup.values()) {
+            partitions.forEach(partition -> Await.untilAsserted(() -> monitor.lookUp(lookup, partition)));
+        }
+    }
+
+    /** Puts healthy jobs behind a backlog, and slows the queues' consumers until the groups have scanned those jobs. */
+    public void runContest() {
+        workload.contest = new CountDownLatch(1);
+        try {
+            long lastId = Await.untilReturned(() -> writers.writeContest(own));
+            Await.until("the contest's last job is visible", () -> hasEvent(Read.class, read -> read.id() == lastId));
+            long visibleAt = workload.history.now();
+            Workload.QUEUES.stream()
+                    .filter(workload.plan::has)
+                    .forEach(group -> Await.until(
+                            group + " has scanned the contest's jobs",
+                            () -> hasEvent(
+                                    QueueScanned.class,
+                                    scan -> scan.group().equals(group.name()) && scan.since() > visibleAt)));
+        } finally {
+            workload.contest.countDown();
+        }
+    }
+
+    private <E extends Event> boolean hasEvent(Class<E> type, Predicate<E> condition) {
+        return History.select(workload.history.events(), type).stream()
+                .map(Timed::event)
+                .anyMatch(condition);
+    }
+
     public void stopWriters() {
         writing = false;
         stop(writerThreads);
@@ -120,8 +201,9 @@ public final class Clients implements AutoCloseable {
 
     @Override
     public void close() {
-        try (client) {
-            stop(threads);
+        try (client;
+                monitor) {
+            stop(Stream.concat(threads.stream(), monitorThreads.stream()).toList());
         }
     }
 }

@@ -55,6 +55,9 @@ public final class Readers {
     /** Waiting after a poll gives larger batches, which leaves CPU time for the brokers. */
     private static final int POLL_INTERVAL_MILLIS = 400;
 
+    /** Short enough that the leases of prefetched jobs do not expire. */
+    private static final int CONTEST_POLL_INTERVAL_MILLIS = 1_500;
+
     private final Workload workload;
     private final History history;
     private final MillraceClient client;
@@ -115,7 +118,7 @@ public final class Readers {
         }
     }
 
-    void work(ClientThread thread, Protocol protocol, Feature group) {
+    void work(ClientThread thread, Protocol protocol, Feature group) throws InterruptedException {
         if (!isPresent(thread, group)) {
             return;
         }
@@ -135,6 +138,7 @@ public final class Readers {
                     settle(thread, group, leases.get(i), deliveries.get(i), consumer);
                 }
                 worker.flush();
+                var unused = workload.contest.await(CONTEST_POLL_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
             }
         }
     }
@@ -293,7 +297,7 @@ public final class Readers {
                 new Position(partition.topic(), partition.partition(), complete ? Long.MAX_VALUE : range.latest())));
     }
 
-    private List<TopicPartition> partitions() {
+    List<TopicPartition> partitions() {
         return Workload.TOPICS.stream()
                 .flatMap(topic -> IntStream.range(0, workload.partitions.getOrDefault(topic, 0))
                         .mapToObj(number -> new TopicPartition(topic, number)))

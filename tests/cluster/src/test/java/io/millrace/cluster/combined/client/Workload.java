@@ -22,6 +22,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
@@ -73,6 +74,9 @@ public final class Workload {
     private final AtomicLong lastId = new AtomicLong();
     private final Map<String, Long> exercisedAt = new ConcurrentHashMap<>();
     private volatile boolean calm;
+
+    /** While its count is above zero, the consumers of the queues are slow, so that a backlog remains. */
+    volatile CountDownLatch contest = new CountDownLatch(0);
 
     public Workload(Plan plan) {
         this.plan = plan;

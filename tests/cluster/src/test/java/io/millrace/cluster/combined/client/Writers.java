@@ -10,7 +10,7 @@ import io.millrace.cluster.combined.model.Event.Appended;
 import io.millrace.cluster.combined.model.Event.Decided;
 import io.millrace.cluster.combined.model.Event.Note;
 import io.millrace.cluster.combined.model.Event.WriteKind;
-import io.millrace.cluster.combined.model.Rule;
+import io.millrace.cluster.combined.model.Position;
 import io.millrace.cluster.combined.plan.Feature;
 import io.millrace.cluster.combined.plan.Plan;
 import java.time.Duration;
@@ -26,6 +26,8 @@ import java.util.stream.IntStream;
 /** The sessions of the writers. */
 record Writers(Workload workload, MillraceClient client) {
     private static final int INTERVAL_MILLIS = 600;
+    private static final int CONTEST_BACKLOG = 450;
+    private static final int CONTEST_HEALTHY_JOBS = 8;
     private static final List<BatchCompression> CODECS =
             List.of(BatchCompression.GZIP, BatchCompression.SNAPPY, BatchCompression.LZ4, BatchCompression.ZSTD);
 
@@ -118,10 +120,9 @@ record Writers(Workload workload, MillraceClient client) {
                                 .get()) {
                     workload.exercised(Feature.DEDUPLICATION);
                 }
-                if (workload.hasSetting(topic, "value.schema.validation")
-                        && out.send(workload.variantOf(original, workload.value("{\"id\":\"text\"}")), "invalid")
-                                .get()) {
-                    workload.fail(Rule.VISIBILITY, "an invalid record was acknowledged in " + topic);
+                if (workload.hasSetting(topic, "value.schema.validation")) {
+                    Refusal.SCHEMA.send(
+                            workload, out.sender, workload.variantOf(original, workload.value("{\"id\":\"text\"}")));
                 }
                 if (workload.hasSetting(topic, "cleanup.policy")
                         && out.send(workload.variantOf(original, null), "").get()) {
@@ -159,6 +160,56 @@ record Writers(Workload workload, MillraceClient client) {
             }
         } finally {
             thread.requestStop();
+        }
+    }
+
+    /** Writes one tenant's backlog, and healthy jobs behind it in the same partition. Returns the id of the last job. */
+    long writeContest(Protocol protocol) throws Exception {
+        Random random = workload.plan.random("contest");
+        List<ProducerRecord> jobs = IntStream.range(0, CONTEST_BACKLOG + CONTEST_HEALTHY_JOBS)
+                .mapToObj(i -> workload.newRecord(
+                                random,
+                                Workload.TARGET,
+                                i < CONTEST_BACKLOG ? 0 : Workload.HEALTHY_TENANT,
+                                Workload.Job.SUCCEEDS,
+                                false)
+                        .withPartition(0))
+                .toList();
+        writeAll(protocol, jobs);
+        return Workload.idOf(jobs.get(jobs.size() - 1).headers());
+    }
+
+    /** Writes uncompressed records, and returns the position of the last one. Throws unless all are acknowledged. */
+    Position writeAll(Protocol protocol, List<ProducerRecord> records) throws Exception {
+        long producer = workload.history.now();
+        try (Protocol.Sender sender = protocol.sender(Optional.empty(), BatchCompression.NONE)) {
+            List<CompletableFuture<Position>> results = new ArrayList<>();
+            for (ProducerRecord record : records) {
+                workload.recordWrite(record, WriteKind.PLAIN, Workload.idOf(record.headers()), "");
+                results.add(sender.send(record));
+            }
+            for (int i = 0; i < records.size(); i++) {
+                long id = Workload.idOf(records.get(i).headers());
+                workload.history.add(new Appended(id, producer, results.get(i).get()));
+                workload.history.add(new Decided(id, true));
+            }
+            return results.get(results.size() - 1).get();
+        }
+    }
+
+    /** Tries to commit a transaction after another producer has started with the same transactional id. */
+    void commitAfterFencing(Protocol protocol) throws Exception {
+        Optional<String> id = Optional.of("fenced-" + workload.history.now());
+        ProducerRecord record = workload.ordinaryRecord(workload.plan.random("fencing"));
+        try (Protocol.Sender old = protocol.sender(id, BatchCompression.NONE)) {
+            Refusal.FENCED.expect(workload, record, () -> {
+                old.begin();
+                old.send(record).get();
+                try (Protocol.Sender successor = protocol.sender(id, BatchCompression.NONE)) {
+                    successor.begin();
+                    old.end(true);
+                }
+            });
         }
     }
 

@@ -11,6 +11,9 @@ public sealed interface Event {
     /** The name under which {@link Configured} holds the cluster's defaults. */
     String DEFAULTS = "(defaults)";
 
+    /** The prefix of the idle topics. Each has one partition, which is written once and never read. */
+    String IDLE_PREFIX = "idle-";
+
     enum WriteKind {
         PLAIN,
         TRANSACTIONAL,
@@ -40,6 +43,14 @@ public sealed interface Event {
         FAILOVER,
         RESTORE,
         RECOVER
+    }
+
+    /** The request with which a client has looked up the offsets of a partition. */
+    enum Lookup {
+        LINEARIZABLE,
+        NATIVE,
+        KAFKA,
+        DESCRIPTION
     }
 
     record Started(long seed, Set<String> features) implements Event {}
@@ -117,6 +128,27 @@ public sealed interface Event {
     record Trimmed(Position before) implements Event {}
 
     record TrimConfirmed(Position before) implements Event {}
+
+    /** A confirmed deletion of an idle topic. */
+    record Deleted(String topic) implements Event {}
+
+    /** The names of the topics, as a broker has listed them. */
+    record Listed(Set<String> topics) implements Event {}
+
+    /** The log start offset and the high watermark that a request has returned. It began at {@code since}. */
+    record Offsets(Lookup lookup, long since, Position start, long end) implements Event {}
+
+    /** A group's committed offset, or -1, as a broker has reported it. */
+    record CommitReported(String group, Position next) implements Event {}
+
+    /** The records of an idle topic that are in the files of at least one broker. */
+    record Stored(String topic, Set<Long> ids) implements Event {}
+
+    /** The response to a write that must be refused: either an acknowledgement, or the error that was expected. */
+    record InvalidWrite(long id, String reason, boolean acknowledged) implements Event {}
+
+    /** The run fails unless a rule has judged this many cases of a subject, such as a group or a topic. */
+    record Required(Rule rule, String subject, int cases) implements Event {}
 
     /** What the brokers report about a group, a queue or a route, in offsets. */
     record Lag(String reader, long lag, long lost) implements Event {}

@@ -7,6 +7,7 @@ import io.millrace.cluster.combined.model.Event.Read;
 import io.millrace.cluster.combined.model.Event.Trimmed;
 import io.millrace.cluster.combined.model.Event.Write;
 import io.millrace.cluster.combined.model.History.Timed;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -14,6 +15,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
@@ -42,28 +44,47 @@ final class ExpectedLog {
     final ExpectedSettings settings;
 
     private final View view;
+    private final Predicate<String> topics;
     private final List<Timed<Trimmed>> trims;
     private final Map<Key, List<Entry>> byKey;
     private final Map<Long, List<Entry>> byId;
 
-    ExpectedLog(View view) {
+    /** @param topics selects the topics that this log covers */
+    ExpectedLog(View view, Predicate<String> topics) {
+        this.topics = topics;
         this.view = view;
         this.settings = new ExpectedSettings(view);
         this.trims = view.surviving(Trimmed.class);
-        view.all(Write.class).forEach(timed -> writes.put(timed.event().id(), timed));
+        view.all(Write.class).stream()
+                .filter(timed -> covers(timed.event().topic()))
+                .forEach(timed -> writes.put(timed.event().id(), timed));
         view.surviving(Decided.class)
                 .forEach(timed -> decisions.put(timed.event().unit(), timed));
         for (Timed<Appended> timed : view.surviving(Appended.class)) {
+            if (!covers(timed.event().position().topic())) {
+                continue;
+            }
             Timed<Write> write = Objects.requireNonNull(writes.get(timed.event().id()));
             Timed<Decided> decision = decisions.get(write.event().unit());
             if (decision != null && decision.event().visible()) {
                 add(new Entry(timed.event().position(), write.event(), Origin.WRITER, write.at(), decision.at()));
             }
         }
-        view.surviving(Read.class).forEach(timed -> addRead(timed.event(), timed.at()));
+        view.surviving(Read.class).stream()
+                .filter(timed -> covers(timed.event().position().topic()))
+                .forEach(timed -> addRead(timed.event(), timed.at()));
         byKey = entries.values().stream().collect(Collectors.groupingBy(Entry::key));
         byId = entries.values().stream()
                 .collect(Collectors.groupingBy(entry -> entry.write().id()));
+    }
+
+    boolean covers(String topic) {
+        return topics.test(topic);
+    }
+
+    /** Returns the records from a position to the end of its partition. */
+    Collection<Entry> from(Position position) {
+        return entries.subMap(position, position.withOffset(Long.MAX_VALUE)).values();
     }
 
     private void addRead(Read read, long at) {

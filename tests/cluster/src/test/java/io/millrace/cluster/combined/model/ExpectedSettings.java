@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /** The settings of each topic over time. A topic's own setting overrides the cluster's default. */
 final class ExpectedSettings {
@@ -56,6 +57,14 @@ final class ExpectedSettings {
                 .filter(change -> change.at() <= at && change.event().topic().equals(topic))
                 .map(Timed::event)
                 .reduce((earlier, later) -> later);
+    }
+
+    /** Returns the value that a setting has after the last change, if the topic or the cluster sets it. */
+    Optional<String> current(String topic, String setting) {
+        return Stream.of(topic, Event.DEFAULTS)
+                .flatMap(source -> lastChange(source, Long.MAX_VALUE).stream())
+                .flatMap(change -> Stream.ofNullable(change.settings().get(setting)))
+                .findFirst();
     }
 
     boolean hasEverHad(String topic, String setting, String value) {

@@ -2,12 +2,17 @@ package io.millrace.cluster.combined.model;
 
 import io.millrace.cluster.combined.model.Event.Failure;
 import io.millrace.cluster.combined.model.Event.Finished;
+import io.millrace.cluster.combined.model.Event.InvalidWrite;
 import io.millrace.cluster.combined.model.Event.Lag;
 import io.millrace.cluster.combined.model.Event.QueueCreated;
+import io.millrace.cluster.combined.model.Event.Read;
+import io.millrace.cluster.combined.model.Event.Required;
+import io.millrace.cluster.combined.model.Event.Stored;
 import io.millrace.cluster.combined.model.Event.Switched;
 import io.millrace.cluster.combined.model.Event.Trimmed;
 import io.millrace.cluster.combined.model.History.Timed;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -48,7 +53,8 @@ public final class Model {
         view.current(Failure.class)
                 .forEach(
                         timed -> view.broken(timed.event().rule(), timed.event().text()));
-        ExpectedLog log = new ExpectedLog(view);
+        ExpectedLog log = new ExpectedLog(view, topic -> !topic.startsWith(Event.IDLE_PREFIX));
+        ExpectedLog idleLog = new ExpectedLog(view, topic -> !log.covers(topic));
         log.settings.check();
         new WriteChecks(view, log).run();
         new ReaderChecks(view, log).run();
@@ -59,14 +65,50 @@ public final class Model {
             queues.put(queue.event().group(), checks);
         }
         checkLags(view, log, queues);
+        for (ExpectedLog each : List.of(log, idleLog)) {
+            new ReportChecks(view, each).run();
+            new RemovalChecks(view, each).run();
+        }
+        checkRefusals(view);
+        checkEnoughWasJudged(view);
         return view.violations;
+    }
+
+    private static void checkRefusals(View view) {
+        Set<Long> stored = new HashSet<>();
+        view.all(Stored.class).forEach(timed -> stored.addAll(timed.event().ids()));
+        view.all(Read.class).forEach(timed -> stored.add(timed.event().id()));
+        for (Timed<InvalidWrite> timed : view.all(InvalidWrite.class)) {
+            InvalidWrite write = timed.event();
+            view.judged(Rule.REFUSAL, write.reason());
+            if (write.acknowledged() || stored.contains(write.id())) {
+                view.broken(
+                        Rule.REFUSAL,
+                        "record " + write.id() + " was " + (write.acknowledged() ? "acknowledged" : "stored")
+                                + ", but is " + write.reason());
+            }
+        }
+    }
+
+    private static void checkEnoughWasJudged(View view) {
+        for (Timed<Required> timed : view.current(Required.class)) {
+            Required required = timed.event();
+            int cases = view.casesOf(required.rule(), required.subject());
+            if (cases < required.cases()) {
+                view.pending(
+                        required.rule(),
+                        "the rule has judged %d cases of '%s', but needs %d"
+                                .formatted(cases, required.subject(), required.cases()));
+            }
+        }
     }
 
     private static void checkLags(View view, ExpectedLog log, Map<String, QueueChecks> queues) {
         Map<String, Lag> last = new TreeMap<>();
         view.current(Lag.class).forEach(timed -> last.put(timed.event().reader(), timed.event()));
         boolean mayLose = view.isRecoveredAfter(0)
-                || !view.all(Trimmed.class).isEmpty()
+                || view.all(Trimmed.class).stream()
+                        .anyMatch(trim -> log.covers(trim.event().before().topic()))
                 || log.entries.values().stream().anyMatch(entry -> log.mayBeRemoved(entry, view.endedAt));
         long lostMax = mayLose ? (long) OFFSETS_PER_WRITE_MAX * log.writes.size() : 0;
         last.forEach((reader, lag) -> {

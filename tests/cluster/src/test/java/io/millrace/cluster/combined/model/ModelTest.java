@@ -5,23 +5,31 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.millrace.cluster.combined.model.Event.Action;
 import io.millrace.cluster.combined.model.Event.Appended;
 import io.millrace.cluster.combined.model.Event.Calm;
+import io.millrace.cluster.combined.model.Event.CommitReported;
 import io.millrace.cluster.combined.model.Event.Committed;
 import io.millrace.cluster.combined.model.Event.Configured;
 import io.millrace.cluster.combined.model.Event.Confirmed;
 import io.millrace.cluster.combined.model.Event.Content;
 import io.millrace.cluster.combined.model.Event.Copying;
 import io.millrace.cluster.combined.model.Event.Decided;
+import io.millrace.cluster.combined.model.Event.Deleted;
 import io.millrace.cluster.combined.model.Event.Described;
 import io.millrace.cluster.combined.model.Event.Finished;
+import io.millrace.cluster.combined.model.Event.InvalidWrite;
 import io.millrace.cluster.combined.model.Event.Lag;
+import io.millrace.cluster.combined.model.Event.Listed;
+import io.millrace.cluster.combined.model.Event.Lookup;
 import io.millrace.cluster.combined.model.Event.Note;
+import io.millrace.cluster.combined.model.Event.Offsets;
 import io.millrace.cluster.combined.model.Event.Origin;
 import io.millrace.cluster.combined.model.Event.QueueCreated;
 import io.millrace.cluster.combined.model.Event.QueueScanned;
 import io.millrace.cluster.combined.model.Event.Read;
 import io.millrace.cluster.combined.model.Event.Replayed;
+import io.millrace.cluster.combined.model.Event.Required;
 import io.millrace.cluster.combined.model.Event.Scanned;
 import io.millrace.cluster.combined.model.Event.Settled;
+import io.millrace.cluster.combined.model.Event.Stored;
 import io.millrace.cluster.combined.model.Event.Subscribed;
 import io.millrace.cluster.combined.model.Event.SwitchKind;
 import io.millrace.cluster.combined.model.Event.Switched;
@@ -35,18 +43,21 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Plants each kind of defect in a small history, and checks that the model finds it and accepts the correct variant. */
 class ModelTest {
-    private static final String TOPIC = "in";
+    private static final String IDLE = Event.IDLE_PREFIX + "in";
     private static final long SECOND = 1_000_000;
 
     private final List<Timed<Event>> history = new ArrayList<>();
+    private String topic = "in";
     private long now = 1_000 * SECOND;
 
     private long add(Event event) {
@@ -54,12 +65,12 @@ class ModelTest {
         return now;
     }
 
-    private static Position at(long offset) {
-        return new Position(TOPIC, 0, offset);
+    private Position at(long offset) {
+        return new Position(topic, 0, offset);
     }
 
     private void attempt(long id, WriteKind kind, long unit, String key, String forbidden) {
-        add(new Write(id, kind, unit, TOPIC, new Content(key, 7, false, key.equals("healthy")), 1_000_000, forbidden));
+        add(new Write(id, kind, unit, topic, new Content(key, 7, false, key.equals("healthy")), 1_000_000, forbidden));
     }
 
     /** Writes a record whose offset is its id. */
@@ -87,6 +98,10 @@ class ModelTest {
 
     private void configure(String topic, String name, String value) {
         add(new Configured(topic, now, Map.of(name, value), 1));
+    }
+
+    private void report(Lookup lookup, long start, long end) {
+        add(new Offsets(lookup, ++now, at(start), end));
     }
 
     private void assertBroken(Rule... rules) {
@@ -141,7 +156,7 @@ class ModelTest {
 
     @Test
     void compactionKeepsTheLastRecordOfAKey() {
-        configure(TOPIC, "cleanup.policy", "compact");
+        configure(topic, "cleanup.policy", "compact");
         write(1, "a");
         write(2, "a");
         scan(2);
@@ -154,7 +169,7 @@ class ModelTest {
     @ValueSource(booleans = {false, true})
     void retentionFollowsTheClustersDefault(boolean isRaised) {
         configure(Event.DEFAULTS, "retention.ms", "20000");
-        configure(TOPIC, "segment.ms", "1");
+        configure(topic, "segment.ms", "1");
         write(1, "a");
         configure(Event.DEFAULTS, "retention.ms", isRaised ? "900000" : "20000");
         now += 60 * SECOND;
@@ -170,7 +185,7 @@ class ModelTest {
         add(new Switched(SwitchKind.FAILOVER, safeBefore, ""));
         scan(1);
         assertBroken();
-        add(new Replayed(TOPIC));
+        add(new Replayed(topic));
         assertBroken(Rule.LOSS);
         read("r", 2, at(100));
         assertBroken();
@@ -198,7 +213,7 @@ class ModelTest {
     @Test
     void recreatedTopicIsEmpty() {
         write(1, "a");
-        add(new Switched(SwitchKind.RECREATE, now + 1, TOPIC));
+        add(new Switched(SwitchKind.RECREATE, now + 1, topic));
         scan();
         assertBroken();
         scan(1);
@@ -226,8 +241,8 @@ class ModelTest {
 
     @Test
     void routeAndPipelineCopyExactlyOnce() {
-        add(new Copying(Origin.ROUTE, TOPIC, "out"));
-        add(new Copying(Origin.PIPELINE, TOPIC, "out"));
+        add(new Copying(Origin.ROUTE, topic, "out"));
+        add(new Copying(Origin.PIPELINE, topic, "out"));
         write(2, "a");
         assertBroken(Rule.ROUTING, Rule.EXACTLY_ONCE);
         read("r", 2, new Position("out", 0, 0));
@@ -292,13 +307,163 @@ class ModelTest {
         assertBroken(others > QueueChecks.OVERTAKES_MAX ? new Rule[] {Rule.FAIRNESS} : new Rule[0]);
     }
 
+    @ParameterizedTest
+    @ValueSource(ints = {QueueChecks.BACKLOG_MIN - 1, QueueChecks.BACKLOG_MIN})
+    void fairnessMustJudgeJobsThatHadABacklogBeforeThem(int backlog) {
+        add(new QueueCreated("queue", false, true, false, 1));
+        add(new Calm());
+        add(new Required(Rule.FAIRNESS, "queue", 1));
+        LongStream.range(0, backlog).forEach(id -> write(id, "noisy"));
+        write(backlog, "healthy");
+        settle(backlog, Action.ACKNOWLEDGE);
+        add(new QueueScanned("queue", now));
+        LongStream.range(0, backlog).forEach(id -> settle(id, Action.ACKNOWLEDGE));
+        assertBroken(backlog < QueueChecks.BACKLOG_MIN ? new Rule[] {Rule.FAIRNESS} : new Rule[0]);
+    }
+
+    @Test
+    void expiredRecordsMustGo() {
+        configure(topic, "retention.ms", "20000");
+        write(0, "a");
+        now += 21 * SECOND;
+        write(1, "a");
+        add(new Calm());
+        report(Lookup.NATIVE, 0, 2);
+        assertBroken(Rule.REMOVAL);
+        report(Lookup.NATIVE, 1, 2);
+        assertBroken();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"expired", "trimmed", "deleted"})
+    void removedRecordsMustLeaveTheDisks(String cause) {
+        topic = IDLE;
+        add(new Calm());
+        write(0, "a");
+        add(new Stored(topic, Set.of()));
+        assertBroken(Rule.LOSS);
+        add(new Stored(topic, Set.of(0L)));
+        assertBroken();
+        switch (cause) {
+            case "expired" -> configure(topic, "retention.ms", "1000");
+            case "trimmed" -> add(new TrimConfirmed(at(1)));
+            default -> add(new Deleted(topic));
+        }
+        assertBroken(Rule.REMOVAL);
+        now += 2 * SECOND;
+        add(new Stored(topic, Set.of()));
+        assertBroken();
+    }
+
+    @Test
+    void supersededRecordsMustBecomeUnreadable() {
+        writeTwoValuesOfACompactedKey();
+        scan(0, 1);
+        assertBroken(Rule.COMPACTION);
+        scan(1);
+        assertBroken();
+    }
+
+    @Test
+    void supersededRecordsMustLeaveTheDisks() {
+        topic = IDLE;
+        writeTwoValuesOfACompactedKey();
+        add(new Stored(topic, Set.of(0L, 1L)));
+        assertBroken(Rule.COMPACTION);
+        add(new Stored(topic, Set.of(1L)));
+        assertBroken();
+    }
+
+    private void writeTwoValuesOfACompactedKey() {
+        add(new Configured(topic, now, Map.of("cleanup.policy", "compact", "max.compaction.lag.ms", "1"), 1));
+        write(0, "a");
+        write(1, "a");
+        add(new Calm());
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "LINEARIZABLE, 1, 3, true",
+        "LINEARIZABLE, 0, 3, false",
+        "LINEARIZABLE, 1, 2, false",
+        "KAFKA, 0, 2, true",
+        "KAFKA, 2, 3, false",
+        "KAFKA, 1, 4, false"
+    })
+    void reportedOffsetsLieBetweenResultsAndAttempts(Lookup lookup, long start, long end, boolean isValid) {
+        LongStream.range(0, 3).forEach(id -> write(id, "a"));
+        add(new Trimmed(at(1)));
+        add(new TrimConfirmed(at(1)));
+        report(lookup, start, end);
+        write(3, "a");
+        report(lookup, 1, 4);
+        assertBroken(isValid ? new Rule[0] : new Rule[] {Rule.REPORTED_STATE});
+    }
+
+    @Test
+    void healthyClusterReportsStaleOffsetsOnlyBriefly() {
+        add(new Calm());
+        write(0, "a");
+        report(Lookup.NATIVE, 0, 0);
+        assertBroken(Rule.REPORTED_STATE);
+        report(Lookup.NATIVE, 0, 1);
+        assertBroken();
+        now += ReportChecks.STALE_MICROS;
+        report(Lookup.NATIVE, 0, 0);
+        report(Lookup.NATIVE, 0, 1);
+        assertBroken(Rule.REPORTED_STATE);
+    }
+
+    @Test
+    void idleTopicEndsAfterItsValidWrites() {
+        topic = IDLE;
+        write(0, "a");
+        attempt(1, WriteKind.PLAIN, 1, "a", "too large");
+        report(Lookup.NATIVE, 0, 1);
+        assertBroken();
+        report(Lookup.NATIVE, 0, 2);
+        assertBroken(Rule.REPORTED_STATE);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1, 2})
+    void reportedCommitLiesBetweenTheLastCommitAndTheEnd(int offset) {
+        write(0, "a");
+        add(new Committed("group", at(1)));
+        add(new CommitReported("group", at(offset)));
+        report(Lookup.NATIVE, 0, 1);
+        assertBroken(offset == 1 ? new Rule[0] : new Rule[] {Rule.REPORTED_STATE});
+    }
+
+    @Test
+    void onlyExistingTopicsAreListed() {
+        configure(topic, "segment.ms", "1");
+        add(new Listed(Set.of()));
+        assertBroken(Rule.REPORTED_STATE);
+        add(new Listed(Set.of(topic)));
+        assertBroken();
+        add(new Deleted(topic));
+        assertBroken(Rule.REPORTED_STATE);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void invalidWriteIsNeitherAcknowledgedNorStored(boolean isStored) {
+        add(new Required(Rule.REFUSAL, "too large", 1));
+        assertBroken(Rule.REFUSAL);
+        add(new InvalidWrite(1, "too large", false));
+        assertBroken();
+        add(isStored ? new Stored(IDLE, Set.of(1L)) : new InvalidWrite(2, "too large", true));
+        assertBroken(Rule.REFUSAL);
+    }
+
     @Test
     void lastReportsMustMatch() {
-        configure(TOPIC, "segment.ms", "1");
-        add(new Described(TOPIC, Map.of(), Map.of(), 1));
+        configure(topic, "segment.ms", "1");
+        add(new Described(topic, Map.of(), Map.of(), 1));
         add(new Lag("group", 1, 0));
         assertBroken(Rule.SETTINGS, Rule.LAG);
-        add(new Described(TOPIC, Map.of("segment.ms", "1"), Map.of(), 1));
+        add(new Described(topic, Map.of("segment.ms", "1"), Map.of(), 1));
         add(new Lag("group", 0, 0));
         assertBroken();
     }

@@ -30,6 +30,9 @@ final class QueueChecks {
     /** The other jobs that a consumer may get while a healthy job waits. It has requested some of them in advance. */
     static final int OVERTAKES_MAX = 100;
 
+    /** With a smaller backlog, two consumers would keep that limit even without priorities and fairness. */
+    static final int BACKLOG_MIN = 2 * OVERTAKES_MAX + 1;
+
     /** With fairness alone, each of the other tenants gets a turn for each healthy job. */
     private static final int OTHER_TENANTS = 10;
 
@@ -217,6 +220,9 @@ final class QueueChecks {
                     || timed.event().attempt() > 1) {
                 continue;
             }
+            if (backlogBefore(entry, Math.min(scan.getValue(), delivery.since())) >= BACKLOG_MIN) {
+                view.judged(Rule.FAIRNESS, queue.group());
+            }
             List<Read> meanwhile = settlements.stream()
                     .map(Timed::event)
                     .filter(other -> other.consumer() == timed.event().consumer())
@@ -231,6 +237,17 @@ final class QueueChecks {
                                 + " jobs of other tenants");
             }
         }
+    }
+
+    /** Counts the earlier jobs of other tenants in a job's partition whose first delivery came after a time. */
+    private long backlogBefore(Entry job, long at) {
+        return log.entries.subMap(job.position().start(), job.position()).values().stream()
+                .filter(other -> !other.write().content().healthy())
+                .map(other -> byJob.getOrDefault(
+                        new Job(other.position(), other.write().id()), List.of()))
+                .filter(attempts -> !attempts.isEmpty()
+                        && attempts.get(0).event().delivery().since() > at)
+                .count();
     }
 
     private boolean isHealthy(Read read) {

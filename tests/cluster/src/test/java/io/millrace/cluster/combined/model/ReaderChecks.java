@@ -4,7 +4,6 @@ import io.millrace.cluster.combined.model.Event.Committed;
 import io.millrace.cluster.combined.model.Event.Read;
 import io.millrace.cluster.combined.model.Event.Scanned;
 import io.millrace.cluster.combined.model.Event.Subscribed;
-import io.millrace.cluster.combined.model.Event.SwitchKind;
 import io.millrace.cluster.combined.model.Event.TrimConfirmed;
 import io.millrace.cluster.combined.model.ExpectedLog.Entry;
 import io.millrace.cluster.combined.model.History.Timed;
@@ -63,14 +62,10 @@ final class ReaderChecks {
 
     /** Only the complete scans count, because they read from the leaders of a healthy cluster. */
     private void checkTrimsHold(Scanned scan, NavigableSet<Position> seen) {
-        for (Timed<TrimConfirmed> trim : view.all(TrimConfirmed.class)) {
+        for (Timed<TrimConfirmed> trim : view.lastingTrims()) {
             Position before = trim.event().before();
-            boolean mayBeUndone = view.isFollowedBy(SwitchKind.FAILOVER, trim.at())
-                    || view.isRecoveredAfter(trim.at())
-                    || view.isRecreatedAfter(before.topic(), trim.at());
-            if (trim.at() < scan.since()
-                    && !mayBeUndone
-                    && !seen.subSet(before.start(), before).isEmpty()) {
+            if (trim.at() < scan.since() && !seen.subSet(before.start(), before).isEmpty()) {
+
                 view.broken(Rule.VISIBILITY, scan.reader() + " got " + seen.first() + " after a trim to " + before);
             }
         }

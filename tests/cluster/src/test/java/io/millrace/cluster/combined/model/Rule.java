@@ -28,6 +28,14 @@ public enum Rule {
     FAIRNESS,
     /** A reader that has everything shows no lag, and only removed records count as lost. */
     LAG,
+    /** Expired, trimmed and deleted records are gone in the end, also from partitions that no client uses. */
+    REMOVAL,
+    /** Compaction removes superseded records in the end. */
+    COMPACTION,
+    /** The offsets and topics that brokers report agree with what the clients have done. */
+    REPORTED_STATE,
+    /** A write that a broker must refuse is neither acknowledged nor stored. */
+    REFUSAL,
     /** Topics and the cluster have the settings that were last set. */
     SETTINGS,
     /** A switch does not change the value of any setting of a topic. */

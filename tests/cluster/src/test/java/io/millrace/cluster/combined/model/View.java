@@ -1,17 +1,23 @@
 package io.millrace.cluster.combined.model;
 
 import io.millrace.cluster.combined.model.Event.Appended;
+import io.millrace.cluster.combined.model.Event.Calm;
 import io.millrace.cluster.combined.model.Event.Committed;
 import io.millrace.cluster.combined.model.Event.Read;
 import io.millrace.cluster.combined.model.Event.Settled;
 import io.millrace.cluster.combined.model.Event.SwitchKind;
 import io.millrace.cluster.combined.model.Event.Switched;
+import io.millrace.cluster.combined.model.Event.TrimConfirmed;
 import io.millrace.cluster.combined.model.Event.Trimmed;
 import io.millrace.cluster.combined.model.History.Timed;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /** The history up to the end of one epoch, and the violations that the checks find in it. */
@@ -20,6 +26,9 @@ final class View {
     final long startedAt;
     final long endedAt;
 
+    private record Subject(Rule rule, String name) {}
+
+    private final Map<Subject, Integer> judgedCases = new HashMap<>();
     private final List<Timed<Event>> all;
     private final List<Timed<Event>> surviving;
     private final List<Timed<Switched>> switches;
@@ -40,6 +49,27 @@ final class View {
     /** Returns the events whose effects the cluster must still have. */
     <E extends Event> List<Timed<E>> surviving(Class<E> type) {
         return History.select(surviving, type);
+    }
+
+    /** Returns the confirmed trims that no switch can have undone. */
+    List<Timed<TrimConfirmed>> lastingTrims() {
+        return all(TrimConfirmed.class).stream()
+                .filter(trim -> !isFollowedBy(SwitchKind.FAILOVER, trim.at())
+                        && !isRecoveredAfter(trim.at())
+                        && !isRecreatedAfter(trim.event().before().topic(), trim.at()))
+                .toList();
+    }
+
+    /** Returns this epoch's last event for each key. */
+    <K, E extends Event> Map<K, Timed<E>> latest(Class<E> type, Function<E, K> keyOf) {
+        Map<K, Timed<E>> latest = new LinkedHashMap<>();
+        current(type).forEach(timed -> latest.put(keyOf.apply(timed.event()), timed));
+        return latest;
+    }
+
+    /** Returns the start of the calm period, or {@link Long#MAX_VALUE} if it has not begun. */
+    long calmAt() {
+        return current(Calm.class).stream().mapToLong(Timed::at).findFirst().orElse(Long.MAX_VALUE);
     }
 
     /** Returns the events of this epoch. */
@@ -112,6 +142,15 @@ final class View {
 
     private Set<SwitchKind> switchKinds() {
         return switches.stream().map(change -> change.event().kind()).collect(Collectors.toSet());
+    }
+
+    /** Counts a case in which a rule could have been broken. */
+    void judged(Rule rule, String subject) {
+        judgedCases.merge(new Subject(rule, subject), 1, Integer::sum);
+    }
+
+    int casesOf(Rule rule, String subject) {
+        return judgedCases.getOrDefault(new Subject(rule, subject), 0);
     }
 
     void broken(Rule rule, String text) {
