@@ -16,7 +16,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -96,7 +95,6 @@ class FairSharesTest {
     @Test
     void onePrincipalGetsHalfOfThePartitions() throws Exception {
         long share = Capacity.fairShare(gauge("limit", "partitions"), gauge("used", "partitions") - 3);
-        Assumptions.assumeTrue(share <= 10_000, "the share depends on the heap, and must fit into one topic");
         assertThat(eve.send("CreateTopic", "{'name':'big','partitions':" + share + "}"))
                 .contains("POLICY_VIOLATION", "it needs " + (share + 3));
         assertThat(eve.send("AlterTopic", "{'name':'t','partitions':" + share + "}"))
