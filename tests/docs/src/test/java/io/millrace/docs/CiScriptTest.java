@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
@@ -15,7 +16,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Checks how {@code .ci/run} judges a build. It runs a copy of the script, with a shell script in place of Maven. */
+/** Tests of how {@code .ci/run} and {@code bin/test} judge a build. Shell scripts replace the programs they call. */
 class CiScriptTest {
     private static final Path SCRIPT = Checkout.ROOT.resolve(".ci/run");
 
@@ -62,6 +63,36 @@ class CiScriptTest {
         assertThat(result.output()).endsWith("  DiskTest#fills: no root\n  DiskTest#hangs: needs Linux\n");
     }
 
+    @Test
+    void featuresThatTheCombinedTestLeftOutAreListed(@TempDir Path directory) throws Exception {
+        writeProgram(directory.resolve("bin/chaos"), "echo 'No run has DISK_FAULTS: no root'");
+        writeProgram(directory.resolve(".ci/lib.sh"), "require() { :; }");
+        writeProgram(directory.resolve("weed"), "");
+        writeProgram(directory.resolve("kcat"), "");
+
+        Result result = runCopy(directory, ".ci/run", "combined");
+
+        assertThat(result.exitCode()).isZero();
+        assertThat(result.output()).endsWith("  the combined test with DISK_FAULTS: no root\n");
+    }
+
+    /** With {@code -q}, Maven prints nothing. A report from the year 2000 belongs to an earlier run. */
+    @ParameterizedTest
+    @CsvSource({"2099,0", "2000,2"})
+    void quietTestRunPassesOnlyIfATestRan(int reportYear, int exitCode, @TempDir Path directory) throws Exception {
+        for (String module : List.of("module", "parent/child")) {
+            Files.createDirectories(directory.resolve(module + "/src/test/java"));
+        }
+        Files.createFile(directory.resolve("module/src/test/java/DiskTest.java"));
+        Path reports = Files.createDirectories(directory.resolve("module/target/surefire-reports"));
+        Files.writeString(reports.resolve("TEST-DiskTest.xml"), "<testcase name=\"passes\"/>");
+        writeProgram(directory.resolve("mvn"), "touch -t " + reportYear + "01010000 module/target/surefire-reports/*");
+
+        Result result = runCopy(directory, "bin/test", "DiskTest");
+
+        assertThat(result.exitCode()).as(result.output()).isEqualTo(exitCode);
+    }
+
     @ParameterizedTest
     @CsvSource({"gate,ci.yml", "only_in_full,nightly.yml"})
     void workflowsRunEveryStage(String list, String workflow) throws IOException {
@@ -73,12 +104,22 @@ class CiScriptTest {
     }
 
     private static Result runFastStage(Path directory, String mavenCommands) throws IOException, InterruptedException {
-        Path script = Files.copy(
-                SCRIPT, Files.createDirectory(directory.resolve(".ci")).resolve("run"));
-        Path maven = Files.writeString(
-                directory.resolve("mvn"), "#!/bin/sh\n" + mavenCommands + "\necho '[INFO] BUILD SUCCESS'\n");
-        assertThat(maven.toFile().setExecutable(true)).isTrue();
-        ProcessBuilder builder = new ProcessBuilder("bash", script.toString(), "fast").redirectErrorStream(true);
+        writeProgram(directory.resolve("mvn"), mavenCommands + "\necho '[INFO] BUILD SUCCESS'");
+        return runCopy(directory, ".ci/run", "fast");
+    }
+
+    private static void writeProgram(Path file, String commands) throws IOException {
+        Files.createDirectories(file.getParent());
+        Files.writeString(file, "#!/bin/sh\n" + commands + "\n");
+        assertThat(file.toFile().setExecutable(true)).isTrue();
+    }
+
+    private static Result runCopy(Path directory, String script, String argument)
+            throws IOException, InterruptedException {
+        Path copy = directory.resolve(script);
+        Files.createDirectories(copy.getParent());
+        Files.copy(Checkout.ROOT.resolve(script), copy);
+        ProcessBuilder builder = new ProcessBuilder("bash", copy.toString(), argument).redirectErrorStream(true);
         builder.environment().put("PATH", directory + ":" + System.getenv("PATH"));
         Process process = builder.start();
         String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
