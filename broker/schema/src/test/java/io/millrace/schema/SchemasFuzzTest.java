@@ -2,7 +2,6 @@ package io.millrace.schema;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Tag;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.v1.SchemaDefinition;
@@ -14,6 +13,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 
 /** Fuzz targets for Avro and JSON Schema. The only allowed failure is a {@link SchemaException}. */
 @Tag("slow")

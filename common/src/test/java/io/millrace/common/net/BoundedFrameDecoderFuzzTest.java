@@ -2,7 +2,6 @@ package io.millrace.common.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Tag;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.millrace.common.net.BoundedFrameDecoder.OversizePolicy;
 import io.millrace.common.net.BoundedFrameDecoder.OversizedFrame;
@@ -12,6 +11,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 
 @Tag("slow")
 class BoundedFrameDecoderFuzzTest {

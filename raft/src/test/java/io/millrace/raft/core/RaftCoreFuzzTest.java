@@ -2,7 +2,6 @@ package io.millrace.raft.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Tag;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.millrace.raft.message.Message;
 import io.millrace.raft.message.MessageValidator;
@@ -10,6 +9,7 @@ import io.millrace.raft.message.Output;
 import io.millrace.raft.transport.LengthPrefixed;
 import io.millrace.raft.transport.RaftMessageCodec;
 import java.nio.ByteBuffer;
+import org.junit.jupiter.api.Tag;
 
 @Tag("slow")
 class RaftCoreFuzzTest {

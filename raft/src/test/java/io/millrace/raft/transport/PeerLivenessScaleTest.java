@@ -5,11 +5,11 @@ import static io.millrace.raft.transport.SimulatedPeers.STEP_MILLIS;
 import static io.millrace.raft.transport.SimulatedPeers.TIMEOUT_MILLIS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Tag;
 import io.millrace.raft.transport.SimulatedPeers.Broker;
 import io.millrace.testing.Scale;
 import java.util.List;
 import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Counts the work of liveness as the cluster grows. {@code -Dsim.scale=100} goes up to 100 brokers in three racks. */

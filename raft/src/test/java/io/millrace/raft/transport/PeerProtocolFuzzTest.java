@@ -2,11 +2,11 @@ package io.millrace.raft.transport;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Tag;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.millrace.raft.message.Message;
 import io.millrace.raft.model.Payload;
 import java.nio.ByteBuffer;
+import org.junit.jupiter.api.Tag;
 
 /** The decoders of the replication port throw only {@link IllegalArgumentException}, and agree with their encoders. */
 @Tag("slow")

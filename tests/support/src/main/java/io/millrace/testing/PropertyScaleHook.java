@@ -13,7 +13,7 @@ import net.jqwik.api.lifecycle.PropertyLifecycleContext;
  * which our POM sets, because applications get this module through the testkit.
  */
 public final class PropertyScaleHook implements AroundPropertyHook {
-private static final int DEFAULT_TRIES = 1_000;
+    private static final int DEFAULT_TRIES = 1_000;
 
     @Override
     public PropagationMode propagateTo() {
@@ -25,10 +25,10 @@ private static final int DEFAULT_TRIES = 1_000;
             throws Throwable {
         String seed = System.getProperty("sim.from");
         PropertyAttributes attributes = context.attributes();
-if (seed != null && attributes.seed().isEmpty()) {
-attributes.setSeed(seed);
-attributes.setTries(Scale.CURRENT.tries(attributes.tries().orElse(DEFAULT_TRIES)));
-}
+        if (seed != null && attributes.seed().isEmpty()) {
+            attributes.setSeed(seed);
+            attributes.setTries(Scale.CURRENT.tries(attributes.tries().orElse(DEFAULT_TRIES)));
+        }
         return property.execute();
     }
 }

@@ -57,9 +57,11 @@ public record Scale(int percent, int firstSeed, OptionalInt replayedSeed) {
     }
 
     /** Returns how many of its declared tries a property test makes: a tenth in the fast tier, and otherwise all. */
-int tries(int declared) { return Math.min(declared, shareOf(declared * (100 / GATE_PERCENT))); }
+    int tries(int declared) {
+        return Math.min(declared, shareOf(declared * (100 / GATE_PERCENT)));
+    }
 
-/** Returns whether the run has enough seeds for a test to demand that rare events have occurred. */
+    /** Returns whether the run has enough seeds for a test to demand that rare events have occurred. */
     public boolean hasManySeeds() {
         return percent >= GATE_PERCENT && replayedSeed.isEmpty();
     }

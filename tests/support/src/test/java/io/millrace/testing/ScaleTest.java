@@ -39,12 +39,12 @@ class ScaleTest {
     }
 
     @Test
-void onlyTheFastTierReducesTheTriesOfPropertyTests() {
-assertThat(List.of(1, 10, 100)).map(scale -> percent(scale).tries(300)).containsExactly(30, 300, 300);
-assertThat(percent(1).tries(1)).isOne();
-}
+    void onlyTheFastTierReducesTheTriesOfPropertyTests() {
+        assertThat(List.of(1, 10, 100)).map(scale -> percent(scale).tries(300)).containsExactly(30, 300, 300);
+        assertThat(percent(1).tries(1)).isOne();
+    }
 
-@Property(tries = 20)
+    @Property(tries = 20)
     @AddLifecycleHook(SeedCheck.class)
     void propertyTestsUseTheFirstSeed(@ForAll long unused) {}
 

@@ -67,9 +67,12 @@ final class CachedPartition {
     }
 
     void dropRouteIfLeaderChanged(LeaderView leaders) {
-if (route != null && !route.selection().isCurrent(leaders)) { setRoute(null); } }
+        if (route != null && !route.selection().isCurrent(leaders)) {
+            setRoute(null);
+        }
+    }
 
-boolean checkIdle(ReadMode mode) {
+    boolean checkIdle(ReadMode mode) {
         PublishedOffsets.Offsets now = route == null ? null : route.offsets();
         if (now == null
                 || !now.contains(offset)

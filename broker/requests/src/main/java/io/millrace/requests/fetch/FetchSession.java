@@ -1,10 +1,10 @@
 package io.millrace.requests.fetch;
 
-import io.millrace.node.routing.LeaderView;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.routing.LeaderView;
 import io.millrace.protocol.TopicName;
 import java.lang.ref.WeakReference;
 import java.util.Collection;
@@ -150,20 +150,20 @@ public final class FetchSession {
         charged = 0;
     }
 
-/**
- * Drops all routes if the metadata, which includes the ACLs, has changed since the previous call. Otherwise drops only
- * those with another leader or term, because every wake-up of a passive partition is such a change.
- */
-synchronized void revalidate(ClusterMetadata currentMetadata, LeaderView leaders) {
-long currentLeaderChanges = leaders.changes();
-if (!metadata.refersTo(currentMetadata)) {
-metadata = new WeakReference<>(currentMetadata);
-partitions().forEach(partition -> partition.setRoute(null));
-} else if (leaderChanges != currentLeaderChanges) {
-partitions().forEach(partition -> partition.dropRouteIfLeaderChanged(leaders));
-}
-leaderChanges = currentLeaderChanges;
-}
+    /**
+     * Drops all routes if the metadata, which includes the ACLs, has changed since the previous call. Otherwise drops only
+     * those with another leader or term, because every wake-up of a passive partition is such a change.
+     */
+    synchronized void revalidate(ClusterMetadata currentMetadata, LeaderView leaders) {
+        long currentLeaderChanges = leaders.changes();
+        if (!metadata.refersTo(currentMetadata)) {
+            metadata = new WeakReference<>(currentMetadata);
+            partitions().forEach(partition -> partition.setRoute(null));
+        } else if (leaderChanges != currentLeaderChanges) {
+            partitions().forEach(partition -> partition.dropRouteIfLeaderChanged(leaders));
+        }
+        leaderChanges = currentLeaderChanges;
+    }
 
     /** The caller must hold this object's lock. */
     Collection<CachedPartition> partitions() {

@@ -1,9 +1,9 @@
 package io.millrace.requests.fetch;
 
-import io.millrace.node.routing.LeaderView;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.node.error.PartitionError;
 import io.millrace.node.routing.Leader;
+import io.millrace.node.routing.LeaderView;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.requests.metadata.LeaderHints;
 import io.millrace.requests.metadata.TopicLookup;
@@ -26,13 +26,19 @@ public record ReplicaSelector(TopicLookup topics, LeaderHints leaders, BooleanSu
      * @param preferred the follower from which the client should read instead
      */
     record Selection(PartitionTarget target, Leader advertised, OptionalInt preferred) {
-/** Returns the leader's broker. A follower forwards the reads that it cannot serve from its own log. */
-OptionalInt leader() { return advertised.broker(); }
+        /** Returns the leader's broker. A follower forwards the reads that it cannot serve from its own log. */
+        OptionalInt leader() {
+            return advertised.broker();
+        }
 
-int epoch() { return (int) advertised.term(); }
+        int epoch() {
+            return (int) advertised.term();
+        }
 
-boolean isCurrent(LeaderView leaders) { return advertised.equals(leaders.leaderOf(target.key()).orElse(null)); }
-}
+        boolean isCurrent(LeaderView leaders) {
+            return advertised.equals(leaders.leaderOf(target.key()).orElse(null));
+        }
+    }
 
     /**
      * Selects a replica. The leader accepts an older epoch, because each wake-up raises it, and readers see only

@@ -10,7 +10,6 @@ import static io.millrace.schema.protobuf.ProtoFixtures.validate;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Tag;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.schema.format.Budget;
@@ -18,6 +17,7 @@ import io.millrace.schema.format.SchemaException;
 import java.io.IOException;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Fuzz targets for Protobuf schemas and payloads. Any input must be accepted or fail with a SchemaException. */

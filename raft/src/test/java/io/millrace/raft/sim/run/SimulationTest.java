@@ -11,7 +11,8 @@ import org.junit.jupiter.api.Test;
 /** Checks that a Raft group satisfies all properties under random faults. */
 class SimulationTest {
     private static final long STEPS = 10_000;
-    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(800, 304, 452, 573, 658, 927, 3008086, 11003185, 13014138, 14012240, 20002644);
+    private static final List<Integer> SEEDS =
+            Scale.CURRENT.seeds(800, 304, 452, 573, 658, 927, 3008086, 11003185, 13014138, 14012240, 20002644);
     private static final int THREADS = Math.min(2, Runtime.getRuntime().availableProcessors());
 
     @Test

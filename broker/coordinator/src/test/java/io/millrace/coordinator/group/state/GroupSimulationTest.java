@@ -38,7 +38,10 @@ class GroupSimulationTest {
             commits += simulation.members.commits;
         }
         if (Scale.CURRENT.hasManySeeds()) { // Check that the runs exercised enough events to be meaningful.
-assertThat(rebalances).isGreaterThan(10 * SEEDS.size()); assertThat(failovers).isGreaterThan(2 * SEEDS.size()); assertThat(commits).isGreaterThan(50 * SEEDS.size()); }
+            assertThat(rebalances).isGreaterThan(10 * SEEDS.size());
+            assertThat(failovers).isGreaterThan(2 * SEEDS.size());
+            assertThat(commits).isGreaterThan(50 * SEEDS.size());
+        }
     }
 
     /** The rarest bug appears in about one of 100 seeds, so many more are tried. The search stops at the first hit. */

@@ -3,7 +3,6 @@ package io.millrace.broker.listener.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import org.junit.jupiter.api.Tag;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import com.google.protobuf.Message;
 import io.millrace.node.error.ApiException;
@@ -14,6 +13,7 @@ import io.millrace.protocol.v1.ReassignPartitionsRequest;
 import io.millrace.protocol.v1.ResetOffsetsRequest;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A fuzz target for the bodies of the JSON actions. Any input must be parsed or fail with INVALID_REQUEST. */

@@ -4,7 +4,6 @@ import static io.millrace.partition.replica.compaction.CleanedLog.DELETE_RETENTI
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import org.junit.jupiter.api.Tag;
 import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
@@ -32,6 +31,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 

@@ -16,10 +16,10 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * The checks of what must be gone in the end. Removal has no deadline, so all violations are pending.
+ * The checks of what must be gone in the end. Removal has no deadline, so a violation fails the run only if it remains.
  *
- * <p>In an idle topic, they cover everything that becomes due soon. In the other topics, they cover what was due when the
- * calm period began, so that a run does not have to wait until its last records have expired.
+ * <p>In an idle topic, they cover the records that are due within ten minutes. In the other topics, they cover what was
+ * due when the calm period began, so that a run does not have to wait until its last records have expired.
  */
 final class RemovalChecks {
     private static final long IDLE_HORIZON_MICROS = 600_000_000;

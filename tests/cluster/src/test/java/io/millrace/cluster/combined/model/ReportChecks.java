@@ -16,8 +16,9 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * The checks of the offsets and topics that brokers report. No report may be ahead of the clients' attempts. A report
- * may be behind their confirmed results only if it can be stale, and the last report of each kind must be current.
+ * The checks of the offsets and topics that brokers report. No report may be ahead of the clients' attempts. A
+ * linearizable lookup must reflect all writes and trims that were confirmed before its request. Other lookups may be
+ * stale, but the last one of each kind must be current.
  */
 final class ReportChecks {
     /** How long a replaced leader may still respond in a healthy cluster. */

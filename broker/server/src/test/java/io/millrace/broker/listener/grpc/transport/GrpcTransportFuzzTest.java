@@ -2,7 +2,6 @@ package io.millrace.broker.listener.grpc.transport;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Tag;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.node.error.ApiException;
@@ -10,6 +9,7 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.util.HexFormat;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 
 /** Fuzz targets for the bytes that a gRPC client sends. Set {@code JAZZER_FUZZ=1} to search for new inputs. */
 @Tag("slow")
