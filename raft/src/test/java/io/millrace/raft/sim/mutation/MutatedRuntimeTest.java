@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.FieldSource;
 @Tag("slow")
 class MutatedRuntimeTest {
     private static final int STEPS = 4_000;
-    private static final int SEEDS = 2_000;
+    private static final int SEEDS = 6_000;
 
     private static final String MEMBER = "io.millrace.raft.runtime.RaftMember";
     private static final String APPENDER = "io.millrace.raft.runtime.LogAppender";
@@ -79,7 +79,7 @@ class MutatedRuntimeTest {
 
     private static final List<Mutant> OTHER_MUTANTS = List.of(
             Mutant.of("an append through the redo log overtakes a truncation", APPENDER, "epoch == storedEpoch && ", "")
-                    .lastFoundIn(565),
+                    .lastFoundIn(2_977),
             Mutant.of(
                     "an append that failed in the redo log is reported durable",
                     APPENDER,
