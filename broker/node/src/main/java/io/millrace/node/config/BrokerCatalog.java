@@ -175,8 +175,8 @@ public final class BrokerCatalog {
             define("auto-create-topics", DYNAMIC, FLAG, "auto.create.topics.enable"));
 
     /**
-     * The settings that operators have no reason to change, like those of Kafka's {@code ConfigDef.defineInternal}. They
-     * are accepted and validated, but not documented, and listed only if they are set.
+     * The settings that operators have no reason to change, like those of Kafka's {@code ConfigDef.defineInternal}.
+     * They are accepted and validated, but not documented, and listed only if they are set.
      */
     private static final List<Setting<?>> INTERNAL = List.of(
             define("redo-log-size", STATIC, bytes(0, 1L << 40)),

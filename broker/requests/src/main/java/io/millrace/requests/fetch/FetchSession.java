@@ -151,8 +151,8 @@ public final class FetchSession {
     }
 
     /**
-     * Drops all routes if the metadata, which includes the ACLs, has changed since the previous call. Otherwise drops only
-     * those with another leader or term, because every wake-up of a passive partition is such a change.
+     * Drops all routes if the metadata, which includes the ACLs, has changed since the previous call. Otherwise drops
+     * only those with another leader or term, because every wake-up of a passive partition is such a change.
      */
     synchronized void revalidate(ClusterMetadata currentMetadata, LeaderView leaders) {
         long currentLeaderChanges = leaders.changes();

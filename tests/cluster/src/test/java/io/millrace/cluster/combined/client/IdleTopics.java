@@ -25,8 +25,8 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * The topics that are written once in the calm period, and never read. With passivation, only a broker's own deadlines can
- * wake them. The test observes them through their offsets and their files, which wakes no partition.
+ * The topics that are written once in the calm period, and never read. With passivation, only a broker's own deadlines
+ * can wake them. The test observes them through their offsets and their files, which wakes no partition.
  */
 public final class IdleTopics {
     public static final String TRIMMED = Event.IDLE_PREFIX + "trimmed";

@@ -27,7 +27,9 @@ import org.apache.kafka.clients.admin.AdminClient;
 import org.apache.kafka.clients.admin.ListOffsetsOptions;
 import org.apache.kafka.clients.admin.OffsetSpec;
 
-/** A client that records the start and end offsets of partitions. Its requests wake no passive partition. Thread-safe. */
+/**
+ * A client that records the start and end offsets of partitions. Its requests wake no passive partition. Thread-safe.
+ */
 final class OffsetMonitor implements AutoCloseable {
     private static final int TIMEOUT_SECONDS = 5;
 

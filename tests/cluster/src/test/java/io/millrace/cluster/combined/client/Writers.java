@@ -163,7 +163,9 @@ record Writers(Workload workload, MillraceClient client) {
         }
     }
 
-    /** Writes one tenant's backlog, and healthy jobs behind it in the same partition. Returns the id of the last job. */
+    /**
+     * Writes one tenant's backlog, and healthy jobs behind it in the same partition. Returns the id of the last job.
+     */
     long writeContest(Protocol protocol) throws Exception {
         Random random = workload.plan.random("contest");
         List<ProducerRecord> jobs = IntStream.range(0, CONTEST_BACKLOG + CONTEST_HEALTHY_JOBS)
