@@ -36,6 +36,7 @@ class TieringScaleTest {
     private final MemoryStore store = new MemoryStore();
 
     @Test
+    @Tag("full")
     void millionObjectsNeedASmallManifestAndFewRequests() throws IOException {
         RemotePartition partition = Fixtures.partition(new UUID(0, 0).toString(), 1, Optional.empty());
         ManifestPointer pointer = synthesize(partition);

@@ -1,16 +1,15 @@
 package io.millrace.raft.runtime;
 
-import io.millrace.raft.log.table.LogBound;
-import io.millrace.raft.log.segment.LogSettings;
-import io.millrace.raft.log.segment.OffsetReader;
-import io.millrace.raft.log.redo.RedoFixture;
-import io.millrace.raft.log.table.ReplicaTable;
-import io.millrace.raft.log.SegmentedLog;
-import io.millrace.raft.log.SimulatedStorage;
 import static io.millrace.raft.log.LogFixtures.noop;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
+import io.millrace.raft.log.SegmentedLog;
+import io.millrace.raft.log.SimulatedStorage;
+import io.millrace.raft.log.redo.RedoFixture;
+import io.millrace.raft.log.segment.LogSettings;
+import io.millrace.raft.log.segment.OffsetReader;
+import io.millrace.raft.log.table.LogBound;
 import io.millrace.raft.model.Entry;
 import java.io.IOException;
 import java.util.List;
@@ -24,10 +23,12 @@ class LogAppenderTest {
     void appendDoesNotOvertakeATruncationThatWaitsForTheWriter() throws IOException {
         SimulatedStorage storage = new SimulatedStorage();
         RedoFixture redo = new RedoFixture(new SimulatedStorage(), name -> storage, 1 << 20, new Random(1));
-        
-        SegmentedLog log = SegmentedLog.openShared(storage, LogSettings.DEFAULT, OffsetReader.recordBatches(), redo.handle("a"), LogBound.NONE);
+
+        SegmentedLog log = SegmentedLog.openShared(
+                storage, LogSettings.DEFAULT, OffsetReader.recordBatches(), redo.handle("a"), LogBound.NONE);
         TestInbox<LogWriter.Command> writer = TestInbox.create();
-        LogAppender appender = new LogAppender(log, writer.getRef(), TestInbox.<RaftCommand>create().getRef());
+        LogAppender appender = new LogAppender(
+                log, writer.getRef(), TestInbox.<RaftCommand>create().getRef());
         appender.append(0, OptionalLong.empty(), List.of(noop(1, 1), noop(2, 1)), 0);
         redo.commit();
         assertThat(writer.getAllReceived()).containsExactly(LogWriter.Shared.APPENDED);
@@ -38,6 +39,9 @@ class LogAppenderTest {
         appender.append(1, OptionalLong.of(2), replacement, 0);
         appender.append(1, OptionalLong.empty(), next, 0);
 
-        assertThat(writer.getAllReceived()).containsExactly(new LogWriter.Write(1, OptionalLong.of(2), replacement), new LogWriter.Write(1, OptionalLong.empty(), next));
+        assertThat(writer.getAllReceived())
+                .containsExactly(
+                        new LogWriter.Write(1, OptionalLong.of(2), replacement),
+                        new LogWriter.Write(1, OptionalLong.empty(), next));
     }
 }

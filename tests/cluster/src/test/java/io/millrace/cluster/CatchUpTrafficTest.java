@@ -23,7 +23,7 @@ import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that a follower whose backlog is far larger than its memory is sent that backlog only once. */
-@Tag("slow")
+@Tag("full")
 @EnabledOnOs(OS.LINUX)
 class CatchUpTrafficTest {
     private static final String TOPIC = "backlog";

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Checks priorities and fairness with Kafka's clients, behind a large backlog and through a failover. */
-@Tag("slow")
+@Tag("full")
 class FairQueueFailoverTest {
     /** The name of the topic and of the group. */
     private static final String JOBS = "jobs";

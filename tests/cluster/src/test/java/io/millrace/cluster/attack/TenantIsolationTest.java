@@ -129,6 +129,7 @@ class TenantIsolationTest {
     }
 
     @Test
+    @Tag("full")
     void searchesAndDecodedReadsOfAHighlyCompressedBatch() throws Exception {
         eve.admin().createTopic("eve.search", 1, 1);
         long now = System.currentTimeMillis();
@@ -163,6 +164,7 @@ class TenantIsolationTest {
     }
 
     @Test
+    @Tag("full")
     void routesWithCostlyFilters() {
         eve.admin().createTopic("eve.letters", 4, 1);
         eve.admin().createTopic("eve.matches", 1, 1);

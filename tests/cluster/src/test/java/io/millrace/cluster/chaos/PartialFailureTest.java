@@ -99,6 +99,7 @@ class PartialFailureTest {
     }
 
     @Test
+    @Tag("full")
     void restartRestoresTheMajorityWhileTheControllerIsFrozen(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 3, id -> "millrace.cluster.rejoin-delay = 5s")) {
             cluster.startAll();
@@ -141,6 +142,7 @@ class PartialFailureTest {
     }
 
     @Test
+    @Tag("full")
     void kafkaProducerLeavesAnIsolatedLeader(@TempDir Path directory) throws Exception {
         try (ProxiedCluster network = new ProxiedCluster(directory, 3, false, id -> "")) {
             ProcessCluster cluster = network.brokers();

@@ -27,14 +27,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
-import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -64,8 +62,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  * </ol>
  *
  * <p>The first step runs once, with real processes, and each test starts from a copy of its directories. Of the cases
- * that affect the whole broker, only a sample runs. {@code -Dsim.scale=100} runs all, and {@code -Ddamage=REGEX}
- * filters them.
+ * that affect the whole broker, only the regressions run by default. {@code -Dsim.scale=100} runs all, and
+ * {@code -Ddamage=REGEX} filters them.
  * With {@code -Ddamage.passive=true}, the damaged partitions are passive at the crash.
  */
 @Order(3) // long tests start early; see junit-platform.properties
@@ -113,12 +111,9 @@ class DamagedFilesTest {
     }
 
     static Stream<Case> brokerCases() {
-        List<Case> all =
-                new ArrayList<>(cases(kind -> !kind.belongsToPartition()).toList());
-        Collections.shuffle(all, new Random(1)); // so that a sample has several kinds
-        return Stream.concat(REGRESSIONS.stream(), Scale.CURRENT.sample(all).stream())
-                .distinct()
-                .filter(each -> each.toString().matches(System.getProperty("damage", ".*")));
+        Stream<Case> selected =
+                Scale.CURRENT.isFull() ? cases(kind -> !kind.belongsToPartition()) : REGRESSIONS.stream();
+        return selected.filter(each -> each.toString().matches(System.getProperty("damage", ".*")));
     }
 
     @Test

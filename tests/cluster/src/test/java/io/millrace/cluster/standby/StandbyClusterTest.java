@@ -35,7 +35,7 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Switches from east to west as planned, and back after west is lost. Each cluster has three brokers. */
-@Tag("slow")
+@Tag("full")
 @org.junit.jupiter.api.Order(3) // long tests start early; see junit-platform.properties
 class StandbyClusterTest {
     private static final String SETTINGS = "millrace.cluster.bootstrap-delay = 0";
