@@ -418,7 +418,7 @@ public final class DataDirectory implements AutoCloseable {
         DirectoryMetadata metadata;
         try {
             JsonNode json = JSON.readTree(Files.readAllBytes(file));
-            // An operator who corrects the file removes the checksum.
+            // The checksum is optional, so that an operator can correct the file by hand.
             if (json instanceof ObjectNode fields
                     && fields.has(CHECKSUM)
                     && !fields.remove(CHECKSUM).asText().equals(checksum(fields))) {
