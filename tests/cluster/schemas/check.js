@@ -13,12 +13,13 @@ const withJsonName = (key, value) => value?.label ? { ...value, jsonName: value.
 const { formats, records } = JSON.parse(readFileSync('fixtures.json'), withJsonName);
 const { VALUE } = confluent.SerdeType;
 
+let baseURLs = REGISTRIES.split(',');
 const connect = (password = PASSWORD) => new confluent.SchemaRegistryClient({
-  baseURLs: REGISTRIES.split(','),
+  baseURLs,
   basicAuthCredentials: { credentialsSource: 'USER_INFO', userInfo: `${NAME}:${password}` },
   retriesWaitMs: 100,
 });
-const registry = connect();
+let registry = connect();
 const kafka = new kafkajs.Kafka({
   brokers: BROKERS.split(','),
   ssl: true,
@@ -76,6 +77,11 @@ do {
   writeFileSync('node.ready', '');
   await sleep(20);
 } while (!existsSync('killed'));
+
+// After any error, even a 409, this client tries its next URL, and it reports the error of the last one. The killed
+// broker must therefore come first. It can be any broker, because the leader may have moved since the start.
+baseURLs = readFileSync('killed', 'utf8').trim().split(',');
+registry = connect();
 
 for (const format in formats) {
   const headers = {};
