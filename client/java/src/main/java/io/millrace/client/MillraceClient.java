@@ -1,5 +1,6 @@
 package io.millrace.client;
 
+import io.millrace.client.internal.network.ClientSockets;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
@@ -764,9 +765,10 @@ public final class MillraceClient implements AutoCloseable {
             ClientSecurity security = ClientSecurity.of(tls, credentials, executor);
             SystemTimers timers = new SystemTimers(executor);
             ClusterIdPin pin = new ClusterIdPin(clusterId, roleVersion);
+ClientSockets sockets = new ClientSockets();
             return new MillraceClient(
                     settings,
-                    address -> open(address, executor, pin, security, settings.clientId()),
+                    address -> open(address, sockets, executor, pin, security, settings.clientId()),
                     pin,
                     security,
                     executor,
@@ -775,20 +777,20 @@ public final class MillraceClient implements AutoCloseable {
                     // Random is thread-safe, unlike most other generators.
                     new Random(),
                     () -> {
-                        timers.close();
+                        sockets.close();
+timers.close();
                         executor.shutdown();
                     });
         }
 
-        private static ManagedChannel open(
-                HostPort address,
+        private static ManagedChannel open( HostPort address, ClientSockets sockets,
                 ExecutorService executor,
                 ClusterIdPin pin,
                 ClientSecurity security,
                 String clientId) {
             Metadata headers = new Metadata();
             headers.put(Metadata.Key.of(ClientIdHeader.NAME, Metadata.ASCII_STRING_MARSHALLER), clientId);
-            return security.applyTo(NettyChannelBuilder.forAddress(address.host(), address.port()))
+            return security.applyTo(sockets.applyTo(NettyChannelBuilder.forAddress(address.host(), address.port())))
                     .intercept(pin, MetadataUtils.newAttachHeadersInterceptor(headers))
                     .executor(executor)
                     .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) CONNECT_TIMEOUT.toMillis())

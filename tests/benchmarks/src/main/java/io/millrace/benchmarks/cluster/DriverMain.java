@@ -50,7 +50,8 @@ final class DriverMain {
             case MILLRACE, MILLRACE_BASELINE -> new MillraceLoadClient(bootstrap, Transport.NATIVE, true);
             case MILLRACE_UNFLUSHED -> new MillraceLoadClient(bootstrap, Transport.NATIVE, false);
             case MILLRACE_GRPC -> new MillraceLoadClient(bootstrap, Transport.GRPC, true);
-            case MILLRACE_SECURE ->
+            case MILLRACE_GENERATED -> new GeneratedLoadClient(bootstrap);
+case MILLRACE_SECURE ->
                 new MillraceLoadClient(new BenchUser(serverDirectory).client(bootstrap), Transport.NATIVE, true);
             case KAFKA, MILLRACE_KAFKA, MILLRACE_BASELINE_KAFKA -> new KafkaLoadClient(bootstrap, false);
             case KAFKA_FLUSHED -> new KafkaLoadClient(bootstrap, true);

@@ -23,7 +23,7 @@ import java.util.function.IntConsumer;
  * The Millrace client. Its producer is idempotent and, like Kafka's, has as many batches in flight as idempotence
  * allows. That is as many bytes as with the default settings.
  */
-public final class MillraceLoadClient implements LoadClient {
+public class MillraceLoadClient implements LoadClient {
     private final Map<String, String> topicSettings;
     private final MillraceClient client;
 

@@ -11,7 +11,8 @@ public enum SystemUnderTest {
             ClusterKind.MILLRACE,
             "the same with flush.policy=os: flushing is left to the operating system"),
     MILLRACE_GRPC("millrace-grpc", ClusterKind.MILLRACE, "the same brokers and fsync as millrace, over gRPC"),
-    MILLRACE_KAFKA(
+    MILLRACE_GENERATED("millrace-generated", ClusterKind.MILLRACE, "the same brokers and fsync as millrace, with a generated Akka gRPC client and plain records"),
+MILLRACE_KAFKA(
             "millrace-kafka",
             ClusterKind.MILLRACE,
             "the same brokers and fsync as millrace, with the client and settings of kafka"),

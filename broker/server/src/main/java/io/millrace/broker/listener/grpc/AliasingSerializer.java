@@ -87,6 +87,8 @@ final class AliasingSerializer<T extends Message> implements ProtobufSerializer<
 
     @Override
     public T deserialize(ByteString bytes) {
-        return RequestParser.parse(prototype, ByteBuffer.wrap(bytes.toArrayUnsafe()));
+        // Without its header, a message is a list of one piece. Akka would copy a list even then.
+ByteString whole = bytes instanceof ByteString.ByteStrings list && list.bytestrings().size() == 1 ? list.bytestrings().head() : bytes;
+return RequestParser.parse(prototype, ByteBuffer.wrap(whole.toArrayUnsafe()));
     }
 }

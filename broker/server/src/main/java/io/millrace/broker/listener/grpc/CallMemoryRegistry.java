@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.grpc;
 
+import io.millrace.broker.listener.grpc.transport.FileResponses;
 import akka.grpc.javadsl.Metadata;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.headers.RawHeader;
@@ -18,7 +19,7 @@ final class CallMemoryRegistry {
     /** The header that identifies the call. Akka gRPC passes only a request's headers to a service. */
     private static final String HEADER = "millrace-call";
 
-    private record Entry(ResponseMemoryPool.Account account, ResponseBacklog backlog) {}
+    private record Entry(ResponseMemoryPool.Account account, ResponseBacklog backlog, FileResponses files) {}
 
     private final ResponseMemoryPool memory;
     private final Map<String, Entry> accounts = new ConcurrentHashMap<>();
@@ -32,11 +33,11 @@ final class CallMemoryRegistry {
     HttpRequest open(
             HttpRequest request,
             RequestContext caller,
-            ReceiveMemoryPool.Account receiveMemory,
+            ReceiveMemoryPool.Account receiveMemory, FileResponses files,
             CompletionStage<Void> callEnded) {
         String call = Long.toString(lastCallId.incrementAndGet());
         ResponseMemoryPool.Account account = memory.open(caller);
-        accounts.put(call, new Entry(account, new ResponseBacklog(receiveMemory)));
+        accounts.put(call, new Entry(account, new ResponseBacklog(receiveMemory), files));
         var unused = callEnded.thenRun(() -> {
             accounts.remove(call);
             account.close();
@@ -58,7 +59,12 @@ final class CallMemoryRegistry {
         return entryOf(metadata).backlog();
     }
 
-    private Entry entryOf(Metadata metadata) {
+    /** Returns the responses of a call that are sent from files, and throws like {@link #accountOf}. */
+FileResponses filesOf(Metadata metadata) {
+return entryOf(metadata).files();
+}
+
+private Entry entryOf(Metadata metadata) {
         return metadata.getText(HEADER)
                 .map(accounts::get)
                 .orElseThrow(() -> new CancellationException("The call has ended"));

@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.grpc;
 
+import io.millrace.broker.listener.grpc.transport.FileResponses;
 import akka.actor.typed.ActorSystem;
 import akka.grpc.ServiceDescription;
 import akka.http.javadsl.model.HttpRequest;
@@ -255,7 +256,12 @@ public final class GrpcServer implements ClientProtocol {
         return GrpcMethod.of(method, carriesRecords, (request, caller, memory, callEnded) -> {
             HttpRequest identified =
                     CallContexts.attach(request, withClientId(request, withRoleVersion(request, caller)), callEnded);
-            return handler.apply(carriesRecords ? accounts.open(identified, caller, memory, callEnded) : identified);
+            if (!carriesRecords) {
+return handler.apply(identified);
+}
+FileResponses files = new FileResponses();
+return handler.apply(accounts.open(identified, caller, memory, files, callEnded))
+.thenApply(response -> response.addAttribute(FileResponses.KEY, files));
         });
     }
 

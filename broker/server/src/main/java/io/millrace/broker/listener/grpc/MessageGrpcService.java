@@ -1,5 +1,7 @@
 package io.millrace.broker.listener.grpc;
 
+import io.millrace.broker.listener.grpc.transport.FileResponses;
+import akka.japi.Pair;
 import akka.NotUsed;
 import akka.grpc.javadsl.Metadata;
 import akka.stream.KillSwitches;
@@ -99,10 +101,14 @@ final class MessageGrpcService implements MessageServicePowerApi {
     @Override
     public Source<FetchStreamResponse, NotUsed> fetchStream(
             Source<FetchStreamRequest, NotUsed> requests, Metadata metadata) {
-        ReadContext context = reads(metadata);
-        ResponseBacklog backlog = accounts.backlogOf(metadata);
-        return requests.mapAsyncUnordered(inFlightRequestsMax, request -> fetchApi.fetchOne(request, context)
-                        .thenApply(backlog::track))
+        ReadContext context = fetchApi.open(CallContexts.of(metadata), accounts.accountOf(metadata), /* zeroCopy= */ true);
+ResponseBacklog backlog = accounts.backlogOf(metadata);
+FileResponses files = accounts.filesOf(metadata);
+return requests.mapAsyncUnordered(inFlightRequestsMax, request -> {
+long offset = request.getRequest().getOffset();
+return fetchApi.fetchOne(request, context).thenApply(response -> Pair.create(backlog.track(response), offset));
+})
+.map(fetched -> FetchResponseEncoder.announce(fetched.first(), fetched.second(), files))
                 .via(new OutboundResponse.SendStage<>())
                 .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, context::close))
                 .via(stoppingReads.flow());

@@ -9,7 +9,9 @@ import io.millrace.common.net.PeriodicTask;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.common.net.ReceiveMemoryPool;
 import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.WriteBufferWaterMark;
 import io.netty.handler.codec.http2.Http2CodecUtil;
 import io.netty.handler.codec.http2.Http2ConnectionAdapter;
 import io.netty.handler.codec.http2.Http2ConnectionDecoder;
@@ -45,7 +47,10 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
     private static final RateLimitedLog LOG = new RateLimitedLog(LoggerFactory.getLogger(GrpcConnectionHandler.class));
     private static final int CHECKS_PER_RECEIVE_TIMEOUT = 8;
 
-    private final GrpcTransport transport;
+    /** Allows one system call to write 256 KiB. What exceeds Netty's default of 64 KiB is charged if it has to wait. */
+private static final WriteBufferWaterMark LARGE_WRITES = new WriteBufferWaterMark(WriteBufferWaterMark.DEFAULT.low(), 256 << 10);
+
+private final GrpcTransport transport;
     private final ClientConnection client;
     private final ConnectionAuthenticator authenticator;
     private final ReceiveMemoryPool.Account account;
@@ -150,13 +155,34 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
             executeLater(() -> {
                 flushScheduled = false;
                 flush(context());
-            });
-        }
-    }
+if (waitingOutputBytes() > 0) {
+updateAccount();
+}
+}); } }
+
+/** Writes less at a time while memory is scarce. Otherwise consumers on a slow link would evict each other. */
+@Override
+public void flush(ChannelHandlerContext current) {
+boolean isScarce = client.receiveMemory().isScarce();
+current.channel().config().setWriteBufferWaterMark(isScarce ? WriteBufferWaterMark.DEFAULT : LARGE_WRITES);
+super.flush(current);
+}
+
+/** Returns the bytes of frames that the socket has not accepted, apart from a small allowance. */
+private long waitingOutputBytes() {
+Channel channel = context().channel();
+if (!channel.isWritable()) {
+return channel.bytesBeforeWritable();
+}
+long waitingBytes = channel.config().getWriteBufferHighWaterMark() - channel.bytesBeforeUnwritable();
+return Math.max(0, waitingBytes - WriteBufferWaterMark.DEFAULT.high());
+}
 
     @Override
     public void handlerAdded(ChannelHandlerContext added) throws Exception {
         context = added;
+added.channel().config().setMessageSizeEstimator(FileSliceRegion.SIZE_ESTIMATOR);
+
         admissions = new CallAdmissions(added.channel(), client.receiveMemory());
         super.handlerAdded(added);
         connection()
@@ -210,7 +236,7 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
         }
         long bytes = frames.unfinishedBytes()
                 + internalBuffer().capacity()
-                + context().channel().bytesBeforeWritable();
+                + waitingOutputBytes();
         long change = bytes - chargedBytes;
         chargedBytes = bytes;
         if (change < 0 || (frameCompleted && bytes > 0 && context().channel().isWritable())) {

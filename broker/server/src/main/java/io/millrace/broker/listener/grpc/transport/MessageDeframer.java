@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
  * An incremental parser that splits the data of one HTTP/2 stream into gRPC messages.
  *
  * <p>A message is a compression flag of one byte, a length of four bytes, and the payload. An oversized message is
- * rejected by its length. The buffer grows with the bytes received, and is never more than twice their size.
+ * rejected by its length. The buffer grows with the bytes received, and is never more than twice their size. The previous
+ * message counts as received too, so a stream of similar messages allocates each buffer only once.
  *
  * <p>Not thread-safe.
  */
@@ -24,6 +25,7 @@ final class MessageDeframer {
     private int headerBytes;
     private boolean compressed;
     private long length;
+private long previousLength;
     private byte[] payload = EMPTY;
     private int payloadBytes;
 
@@ -56,7 +58,7 @@ final class MessageDeframer {
         int needed = payloadBytes + count;
         if (needed > payload.length) {
             int allowed = needed == length ? needed : bufferBytesMax.applyAsInt((int) length, needed);
-            payload = Arrays.copyOf(payload, (int) Math.min(allowed, 2L * needed));
+            payload = Arrays.copyOf(payload, (int) Math.min(allowed, 2L * Math.max(needed, previousLength)));
         }
         input.readBytes(payload, payloadBytes, count);
         payloadBytes += count;
@@ -64,7 +66,8 @@ final class MessageDeframer {
             return null;
         }
         RequestMessage message = new RequestMessage(payload, compressed);
-        discard();
+previousLength = length;
+discard();
         return message;
     }
 

@@ -1,5 +1,8 @@
 package io.millrace.broker.listener.grpc.transport;
 
+import io.netty.channel.ChannelHandlerContext;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import akka.grpc.Trailers;
 import akka.http.javadsl.model.HttpEntity;
 import akka.http.javadsl.model.HttpResponse;
@@ -21,6 +24,7 @@ import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.Http2Stream;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import io.netty.handler.codec.http2.Http2RemoteFlowController;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -42,10 +46,7 @@ final class ResponseWriter {
     private static final RateLimitedLog LOG = new RateLimitedLog(LoggerFactory.getLogger(ResponseWriter.class));
 
     private static final int READ_AHEAD_BYTES_MAX = 32 << 10;
-    /** The approximate size of the objects that a queued message needs. */
-    private static final int MESSAGE_OVERHEAD_BYTES = 256;
-    /** Copying a smaller message is cheaper than wrapping its pieces. */
-    private static final int COPIED_BYTES_MAX = 4 << 10;
+    
 
     private final GrpcConnectionHandler connection;
     private final Http2Stream stream;
@@ -88,18 +89,19 @@ final class ResponseWriter {
         Http2Headers headers = GrpcHeaders.headersOf(response);
         if (response.entity() instanceof HttpEntity.Strict strict) {
             Http2Headers trailers = GrpcHeaders.trailersOf(response);
-            ByteString message = strict.getData();
-            connection.unsentBytes().addAndGet(memoryOf(message));
+            ResponseMessage message = ResponseMessage.of(strict.getData());
+            connection.unsentBytes().addAndGet(message.queuedBytes());
             connection.executeLater(() -> {
                 writeHeaders(headers);
                 writeMessage(message, reserved, () -> {});
                 finish(trailers);
             });
         } else {
-            connection.executeLater(() -> writeHeaders(headers));
+            FileResponses files = response.getAttribute(FileResponses.KEY).orElseGet(FileResponses::new);
+connection.executeLater(() -> writeHeaders(headers));
             ((HttpEntity.Chunked) response.entity())
                     .getChunks()
-                    .to(Sink.fromSubscriber(new ChunkSubscriber(reserved)))
+                    .to(Sink.fromSubscriber(new ChunkSubscriber(reserved, files)))
                     .addAttributes(ActorAttributes.dispatcher(ClientDispatchers.REQUESTS))
                     .run(options.materializer().withNamePrefix(tenant.actorNamePrefix()));
         }
@@ -171,24 +173,24 @@ final class ResponseWriter {
     }
 
     /** Writes a message that has been added to the connection's unsent bytes. */
-    private void writeMessage(ByteString message, boolean reserved, Runnable onWritten) {
-        long bytes = memoryOf(message);
+    private void writeMessage(ResponseMessage message, boolean reserved, Runnable onWritten) {
+        long bytes = message.queuedBytes();
         if (finished || (!reserved && !account.charge(bytes))) {
-            connection.unsentBytes().addAndGet(-bytes);
+            message.release();
+connection.unsentBytes().addAndGet(-bytes);
             if (!finished) {
                 reset(Http2Error.ENHANCE_YOUR_CALM); // another thread has just evicted the call
             }
             return;
         }
         ChannelPromise written = newWrite(() -> {
-            connection.unsentBytes().addAndGet(-bytes);
+connection.unsentBytes().addAndGet(-bytes);
             if (!reserved) {
                 account.release(bytes);
             }
             onWritten.run();
         });
-        var unused =
-                connection.encoder().writeData(connection.context(), stream.id(), wrap(message), 0, false, written);
+        connection.encoder().flowController().addFlowControlled(stream, new QueuedResponse(connection, stream.id(), message, written));
         connection.flushSoon();
     }
 
@@ -243,33 +245,27 @@ final class ResponseWriter {
         }
         return connection.context().newPromise().addListener(done -> {
             pendingWrites--;
-            if (!done.isSuccess()) {
-                markFinished();
+            if (!done.isSuccess()) { markFinished();
+connection.executeLater(() -> reset(Http2Error.INTERNAL_ERROR)); // unless the stream is already closed
+
             }
             lastProgressNanos = connection.nowNanos();
             action.run();
         });
     }
 
-    private static long memoryOf(ByteString message) {
-        return (long) message.size() + MESSAGE_OVERHEAD_BYTES;
-    }
 
-    private static ByteBuf wrap(ByteString message) {
-        if (message.size() <= COPIED_BYTES_MAX) {
-            return Unpooled.wrappedBuffer(message.toArrayUnsafe());
-        }
-        List<ByteBuffer> pieces = new ArrayList<>();
-        message.getByteBuffers().forEach(pieces::add);
-        return Unpooled.wrappedBuffer(pieces.toArray(ByteBuffer[]::new));
-    }
+
+
 
     /** Receives the chunks of a streamed response on Akka's threads. Each chunk is one message, or the trailers. */
     private final class ChunkSubscriber implements Subscriber<HttpEntity.ChunkStreamPart> {
         private final boolean reserved;
+private final FileResponses files;
         private @Nullable Subscription demand;
 
-        ChunkSubscriber(boolean reserved) {
+        ChunkSubscriber(boolean reserved, FileResponses files) {
+this.files = files;
             this.reserved = reserved;
         }
 
@@ -300,8 +296,8 @@ final class ResponseWriter {
                 return;
             }
             Subscription source = Objects.requireNonNull(demand);
-            ByteString message = chunk.data();
-            boolean readAhead = connection.unsentBytes().addAndGet(memoryOf(message)) <= READ_AHEAD_BYTES_MAX;
+            ResponseMessage message = files.take().map(ResponseMessage::open).orElseGet(() -> ResponseMessage.of(chunk.data()));
+            boolean readAhead = connection.unsentBytes().addAndGet(message.queuedBytes()) <= READ_AHEAD_BYTES_MAX;
             connection.executeLater(
                     () -> writeMessage(message, reserved, readAhead ? () -> {} : () -> source.request(1)));
             if (readAhead) {
