@@ -19,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [lint, fast, slow, simulations, quickstart, java, secure, ecosystem, combined, chaos]
+        stage: [lint, fast, slow, simulations, quickstart, java, secure, combined, chaos]
     uses: ./.github/workflows/run.yml
     with:
       name: ${{ matrix.stage }}

@@ -17,7 +17,7 @@ jobs:
       fail-fast: false
       matrix:
         stage:
-          [seeds, mutants, fresh-seeds, long, frameworks, combinations, long-chaos, disks, racks, upgrade, containers, fuzz]
+          [full-lint, seeds, mutants, fresh-seeds, long, ecosystem, frameworks, combinations, long-chaos, disks, racks, upgrade, containers, fuzz]
     uses: ./.github/workflows/run.yml
     with:
       name: ${{ matrix.stage }}

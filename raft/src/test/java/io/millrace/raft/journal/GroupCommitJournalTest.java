@@ -3,6 +3,7 @@ package io.millrace.raft.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import org.junit.jupiter.api.Tag;
 import akka.actor.ActorRef;
 import akka.actor.ActorSystem;
 import akka.persistence.AtomicWrite;
@@ -162,6 +163,7 @@ class GroupCommitJournalTest {
      * rounds.
      */
     @Test
+    @Tag("slow")
     void behavesLikeAkkaInMemoryJournal(@TempDir File directory) {
         Random random = new Random(20261121);
         List<String> ids = List.of("raft|a", "raft|b", "raft|ab");

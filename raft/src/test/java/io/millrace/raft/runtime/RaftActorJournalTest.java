@@ -5,6 +5,7 @@ import static io.millrace.raft.runtime.RaftActorTest.SELF;
 import static io.millrace.raft.runtime.RaftActorTest.THIRD;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.FishingOutcomes;
 import akka.actor.testkit.typed.javadsl.TestProbe;
@@ -58,6 +59,7 @@ class RaftActorJournalTest {
     }
 
     @Test
+    @Tag("slow")
     void recoversFromEveryJournalPrefixWithEveryPossibleLog(@TempDir Path root) throws IOException {
         SwappableDisk disk = new SwappableDisk(Files.createDirectories(root.resolve("life")));
         EventSourcedBehaviorTestKit<RaftCommand, PersistedHardState, PersistedHardState> member = member(disk);

@@ -39,6 +39,7 @@ class BasicUsesTest {
     void acknowledgedFileReachesAnActorAfterTheLeaderIsKilled(@TempDir Path directory) throws Exception {
         List<String> lines = Files.readAllLines(Checkout.ROOT.resolve("LICENSE"));
         try (ProcessCluster cluster = new ProcessCluster(directory, BROKERS.size())) {
+            cluster.useSmallProcesses();
             for (int id : BROKERS) {
                 cluster.start(id); // startAll would first create a class archive, which one test does not repay
             }

@@ -31,7 +31,7 @@ public record Scale(int percent, int firstSeed, OptionalInt replayedSeed) {
     }
 
     /**
-     * Returns the seeds that a simulation runs. The list is never empty.
+     * Returns the seeds that a simulation runs. The list is never empty. At the scale 1, it has two seeds.
      *
      * @param countInFullRun the number of consecutive seeds at 100 percent
      * @param failedOnce seeds that have found a bug. They are added if {@link #hasManySeeds}.
@@ -40,7 +40,8 @@ public record Scale(int percent, int firstSeed, OptionalInt replayedSeed) {
         if (replayedSeed.isPresent()) {
             return List.of(replayedSeed.getAsInt());
         }
-        int end = Math.addExact(firstSeed, Math.max(SEEDS_MIN, shareOf(countInFullRun)));
+        int count = percent == 1 ? SEEDS_MIN : Math.max(SEEDS_MIN, shareOf(countInFullRun));
+        int end = Math.addExact(firstSeed, count);
         IntStream regressions = hasManySeeds() ? IntStream.of(failedOnce) : IntStream.empty();
         return IntStream.concat(IntStream.range(firstSeed, end), regressions)
                 .distinct()

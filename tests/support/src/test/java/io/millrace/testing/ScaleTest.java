@@ -21,7 +21,7 @@ class ScaleTest {
 
     @Test
     void seedsGrowWithTheScaleAndIncludeThoseThatHaveFailed() {
-        assertThat(percent(1).seeds(30, 77)).containsExactly(1, 2);
+        assertThat(percent(1).seeds(3_000, 77)).containsExactly(1, 2);
         assertThat(percent(10).seeds(30, 2, 77)).containsExactly(1, 2, 3, 77);
         assertThat(percent(200).seeds(30)).hasSize(60);
         assertThat(new Scale(10, 500, OptionalInt.empty()).seeds(30)).containsExactly(500, 501, 502);

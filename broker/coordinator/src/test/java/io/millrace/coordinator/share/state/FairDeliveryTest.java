@@ -73,6 +73,7 @@ class FairDeliveryTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    @Tag("slow")
     void tenTenantsGetEqualShares(boolean interleaved) {
         produce(0, BACKLOG, i -> new Job(0, "t" + (interleaved ? i % 10 : i * 10 / BACKLOG), 0));
         produce(1, BACKLOG, i -> new Job(0, "t0", 0));
@@ -98,6 +99,7 @@ class FairDeliveryTest {
 
     @ParameterizedTest
     @ValueSource(ints = {1, 100})
+    @Tag("slow")
     void lowerLevelsKeepATenth(int batch) {
         produce(0, BACKLOG, i -> new Job(List.of(0, 3, 9).get(i % 3), "", 0));
         join();

@@ -46,6 +46,7 @@ class TransactionSimulationTest {
     }
 
     @Test
+    @Tag("slow")
     void aSeedAlwaysProducesTheSameRun() {
         TransactionSimulation first = new TransactionSimulation(7, TransactionBug.NONE);
         TransactionSimulation second = new TransactionSimulation(7, TransactionBug.NONE);
