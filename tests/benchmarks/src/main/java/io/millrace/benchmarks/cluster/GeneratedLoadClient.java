@@ -6,7 +6,6 @@ import java.util.function.IntConsumer;
 import java.util.List;
 import io.millrace.cli.load.LoadGenerator;
 import java.util.Queue;
-import io.millrace.connectors.contract.Receiver;
 import java.util.concurrent.TimeUnit;
 import io.millrace.client.common.Transport;
 import akka.actor.ActorSystem;
