@@ -32,8 +32,8 @@ import picocli.CommandLine.Option;
  * The entry point of the broker process.
  *
  * <p>The exit code is 0 after a graceful shutdown, 1 if the broker refuses to start or fails (the reason is on standard
- * error), and 2 if the command line or the configuration is invalid. A broker that must rejoin the Akka cluster
- * restarts within this process, with a {@link RestartBackoff}.
+ * error), and 2 if the command line or the configuration is invalid, or the data directory needs another release. A
+ * broker that must rejoin the Akka cluster restarts within this process, with a {@link RestartBackoff}.
  */
 @Command(
         name = "millrace broker start",

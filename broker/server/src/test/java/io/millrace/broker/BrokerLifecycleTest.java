@@ -358,6 +358,20 @@ class BrokerLifecycleTest {
         assertThat(errors.toString(StandardCharsets.UTF_8)).contains("belongs to broker 1");
     }
 
+    /** Systemd restarts the broker after any other failure. */
+    @Test
+    void directoryOfAnOldReleaseExitsWithCode2() throws Exception {
+        Files.writeString(directory.resolve("broker.json"), "{\"featureLevel\": 3, \"registeredAt\": 7}");
+        ByteArrayOutputStream errors = new ByteArrayOutputStream();
+
+        int exitCode = Main.run(
+                new String[] {"-Dmillrace.broker-id=1", "-Dmillrace.data-dir=" + directory},
+                new PrintStream(errors, true, StandardCharsets.UTF_8));
+
+        assertThat(errors.toString(StandardCharsets.UTF_8)).contains("feature level 3", "run release 2.2.0");
+        assertThat(exitCode).isEqualTo(2);
+    }
+
     private static void create(TestBroker broker, String topic) {
         var unused = AdminServiceGrpc.newBlockingStub(broker.channel())
                 .createTopic(CreateTopicRequest.newBuilder()

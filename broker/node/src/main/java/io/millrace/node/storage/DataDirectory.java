@@ -74,7 +74,7 @@ public final class DataDirectory implements AutoCloseable {
      * Creates the directory if necessary, locks it, and checks that it belongs to this broker.
      *
      * @throws StartupException if another process has locked the directory, or it cannot be used
-     * @throws InvalidSettingsException if the settings conflict with what the directory records
+     * @throws InvalidSettingsException if the settings or this release conflict with what the directory records
      */
     public static DataDirectory open(BrokerSettings settings) {
         Path path = settings.dataDir();
@@ -109,7 +109,7 @@ public final class DataDirectory implements AutoCloseable {
      * Checks the settings against the data directory, if it exists, without locking or changing it.
      *
      * @throws StartupException if the directory cannot be read
-     * @throws InvalidSettingsException if the settings contradict what the directory records
+     * @throws InvalidSettingsException if the settings or this release contradict what the directory records
      */
     public static void check(BrokerSettings settings) {
         try {
@@ -125,6 +125,7 @@ public final class DataDirectory implements AutoCloseable {
      * its redo log, as a broker would.
      *
      * @throws StartupException if it is not a data directory, or another process has locked it
+     * @throws InvalidSettingsException if it needs another release
      */
     public static DataDirectory openForRecovery(Path path) throws IOException {
         if (read(path).isEmpty()) {
@@ -428,13 +429,13 @@ public final class DataDirectory implements AutoCloseable {
             Optional<String> conflict = FeatureRange.SUPPORTED.conflictWith(level);
             // Until its registration, a directory has served no partition, and may not know the cluster's level yet.
             if (conflict.isPresent() && (json.hasNonNull("registeredAt") || level > FeatureRange.SUPPORTED.max())) {
-                throw new StartupException("cannot use " + directory + ": " + conflict.get());
+                throw new InvalidSettingsException(List.of("cannot use " + directory + ": " + conflict.get()));
             }
             JsonNode version = json.path("formatVersion");
             if (version.isInt() && version.intValue() != DirectoryMetadata.FORMAT_VERSION) {
-                throw new StartupException(directory + " has format version " + version
+                throw new InvalidSettingsException(List.of(directory + " has format version " + version
                         + "; this release reads version " + DirectoryMetadata.FORMAT_VERSION
-                        + ". Use the release that wrote it, or an empty directory");
+                        + ". Use the release that wrote it, or an empty directory"));
             }
             metadata = JSON.treeToValue(json.isObject() ? json : JSON.createObjectNode(), DirectoryMetadata.class);
         } catch (JsonProcessingException | CharConversionException e) {

@@ -78,7 +78,7 @@ class DataDirectoryTest {
         }
 
         assertThatThrownBy(() -> open(root, 1, "c"))
-                .isInstanceOf(StartupException.class)
+                .isInstanceOf(InvalidSettingsException.class)
                 .hasMessageContainingAll("feature level " + level, "install a newer release");
     }
 
@@ -202,7 +202,7 @@ class DataDirectoryTest {
                 good.replace("checksum", "unknown")
                         .replace("\"formatVersion\" : " + DirectoryMetadata.FORMAT_VERSION, "\"formatVersion\" : 2"));
         assertThatThrownBy(() -> open(root, 1, "c"))
-                .isInstanceOf(StartupException.class)
+                .isInstanceOf(InvalidSettingsException.class)
                 .hasMessageContaining("format version 2");
     }
 

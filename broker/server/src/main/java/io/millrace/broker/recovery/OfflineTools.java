@@ -1,6 +1,7 @@
 package io.millrace.broker.recovery;
 
 import io.millrace.broker.logging.Logging;
+import io.millrace.node.config.InvalidSettingsException;
 import io.millrace.node.storage.StartupException;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -45,6 +46,7 @@ public final class OfflineTools {
                 .setExecutionExceptionHandler((thrown, command, parsed) -> {
                     if (!(thrown instanceof ToolException
                             || thrown instanceof StartupException
+                            || thrown instanceof InvalidSettingsException
                             || thrown instanceof IOException)) {
                         throw thrown;
                     }
