@@ -45,5 +45,13 @@
       <artifactId>millrace-test-support</artifactId>
       <scope>test</scope>
     </dependency>
+    <!-- The fake cluster. -->
+    <dependency>
+      <groupId>io.millrace</groupId>
+      <artifactId>millrace-client</artifactId>
+      <version>${project.version}</version>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 </project>

@@ -34,6 +34,8 @@ import io.millrace.protocol.v1.FetchStreamRequest;
 import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.GetHealthRequest;
 import io.millrace.protocol.v1.GetHealthResponse;
+import io.millrace.protocol.v1.GetIdentityRequest;
+import io.millrace.protocol.v1.GetIdentityResponse;
 import io.millrace.protocol.v1.GetMetadataRequest;
 import io.millrace.protocol.v1.GetMetadataResponse;
 import io.millrace.protocol.v1.GroupServiceGrpc;
@@ -58,6 +60,7 @@ import io.millrace.protocol.v1.ProduceStreamResponse;
 import io.millrace.protocol.v1.ReassignmentPlan;
 import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.protocol.v1.ResetOffsetsResponse;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.Topic;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -143,6 +146,7 @@ public final class FakeBroker {
                             return frozen ? new ServerCall.Listener<>() {} : next.startCall(call, headers);
                         }
                     })
+                    .addService(new FakeSecurityService())
                     .addService(new FakeMessageService())
                     .addService(new FakeClusterService())
                     .addService(new FakeGroupService())
@@ -419,7 +423,7 @@ public final class FakeBroker {
         @Override
         public void listTopics(ListTopicsRequest request, StreamObserver<ListTopicsResponse> observer) {
             respond(observer, () -> ListTopicsResponse.newBuilder()
-                    .addAllTopics(cluster.topics())
+                    .addAllTopics(request.getLinearizable() ? cluster.topics() : cluster.topicsWithStaleOnes())
                     .build());
         }
 
@@ -461,6 +465,15 @@ public final class FakeBroker {
                 }
                 return described.build();
             });
+        }
+    }
+
+    private static final class FakeSecurityService extends SecurityServiceGrpc.SecurityServiceImplBase {
+        @Override
+        public void getIdentity(GetIdentityRequest request, StreamObserver<GetIdentityResponse> observer) {
+            observer.onNext(
+                    GetIdentityResponse.newBuilder().setPrincipal("User:test").build());
+            observer.onCompleted();
         }
     }
 }

@@ -101,7 +101,7 @@ public final class FakeCluster implements AutoCloseable {
     /** The create-topic requests received, in order. */
     public final List<CreateTopicRequest> created = new CopyOnWriteArrayList<>();
 
-    /** What the brokers still know of some topics. Only a linearizable DescribeTopic request sees the current state. */
+    /** What the brokers still know of some topics. Only a linearizable request sees the current state. */
     final Map<String, Optional<Topic>> staleTopics = new ConcurrentHashMap<>();
 
     final Set<Integer> drained = ConcurrentHashMap.newKeySet();
@@ -598,6 +598,17 @@ public final class FakeCluster implements AutoCloseable {
 
     synchronized List<Topic> topics() {
         return topics.keySet().stream().map(this::describe).toList();
+    }
+
+    synchronized List<Topic> topicsWithStaleOnes() {
+        Map<String, Optional<Topic>> known = new TreeMap<>(staleTopics);
+        topics().forEach(topic -> known.putIfAbsent(topic.getName(), Optional.of(topic)));
+        return known.values().stream().flatMap(Optional::stream).toList();
+    }
+
+    /** Hides later changes of a topic, including its creation, from lookups that are not linearizable. */
+    public synchronized void freezeLookupsOf(String name) {
+        staleTopics.put(name, topics.containsKey(name) ? Optional.of(describe(name)) : Optional.empty());
     }
 
     synchronized Topic describe(String name) {

@@ -476,14 +476,23 @@ public final class AdminApi {
         }
     }
 
-    /** Lists the topics in this broker's metadata on which the caller has {@code DESCRIBE}. */
+    /**
+     * Lists the topics in this broker's metadata on which the caller has {@code DESCRIBE}. A linearizable request can
+     * fail with {@code CONTROLLER_UNAVAILABLE}.
+     */
     public CompletionStage<ListTopicsResponse> listTopics(ListTopicsRequest request, RequestContext context) {
+        return request.getLinearizable()
+                ? metadataReader.read(timeout(context).toMillis()).thenApply(current -> knownTopics(request, context))
+                : CompletableFuture.completedFuture(knownTopics(request, context));
+    }
+
+    private ListTopicsResponse knownTopics(ListTopicsRequest request, RequestContext context) {
         ListTopicsResponse.Builder response = ListTopicsResponse.newBuilder();
         topics.metadata().topics().values().stream()
                 .filter(topic -> request.getIncludeInternal() || !TopicName.isInternal(topic.name()))
                 .filter(topic -> access.allows(context, Operation.DESCRIBE, Resource.topic(topic.name())))
                 .forEach(topic -> response.addTopics(MetadataConversions.topic(topic, leaders)));
-        return CompletableFuture.completedFuture(response.build());
+        return response.build();
     }
 
     /**

@@ -35,7 +35,6 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -80,7 +79,7 @@ public final class RestoreRun {
     /** The defaults for topics that the cluster has after the restore. */
     private final Map<String, String> defaults = new HashMap<>();
 
-    private final Map<String, UUID> existingTopics = new HashMap<>();
+    private final Map<String, TopicDescription> existingTopics = new HashMap<>();
     private final Map<String, RouteDescription> existingRoutes = new HashMap<>();
     private final Set<String> activeGroups = new HashSet<>();
 
@@ -105,7 +104,8 @@ public final class RestoreRun {
 
     /** Fails if the restore would conflict with what the cluster has. Changes nothing. */
     public void check(List<SavedTopic> topics, StoredFile state) throws IOException {
-        admin.listTopics(false).forEach(topic -> existingTopics.put(topic.name(), topic.uuid()));
+        // A broker that lags could still list a topic that the operator has deleted in order to restore it again.
+        client.backups().currentTopics().forEach(topic -> existingTopics.put(topic.name(), topic));
         boolean resumes = existingTopics.containsKey(journal.topic());
         if (resumes) {
             journal.load();
@@ -247,8 +247,9 @@ public final class RestoreRun {
         gaps.replaceAll(
                 (number, saved) -> saved.below(ends.getOrDefault(new TopicPartition(topic.name(), number), 0L)));
         if (!gaps.isEmpty()) {
-            new CheckpointClient(client)
-                    .setGaps(topic.name(), admin.describeTopic(topic.name()).id(), StandbyConversions.toProto(gaps));
+            long topicId =
+                    Objects.requireNonNull(existingTopics.get(topic.name())).id();
+            new CheckpointClient(client).setGaps(topic.name(), topicId, StandbyConversions.toProto(gaps));
         }
     }
 
@@ -292,7 +293,8 @@ public final class RestoreRun {
 
     /** Names a step by the topic's UUID, so that it is repeated after the operator has deleted the topic. */
     private String step(String action, String topic) {
-        return action + " " + existingTopics.get(topic);
+        TopicDescription existing = existingTopics.get(topic);
+        return action + " " + (existing == null ? null : existing.uuid());
     }
 
     /** Separates the topics of a group, so that resuming one topic does not rewind the others. */
@@ -409,7 +411,7 @@ public final class RestoreRun {
         settings.remove("max.message.bytes");
         settings.keySet().removeIf(name -> name.startsWith("remote.") || name.contains("schema.validation"));
         var created = admin.createTopic(topic.name(), topic.partitions().size(), replicas, settings);
-        existingTopics.put(topic.name(), created.uuid());
+        existingTopics.put(topic.name(), created);
         created.warnings().forEach(this::warn);
         journal.put(step("create", topic.name()), "");
     }

@@ -50,9 +50,11 @@ public final class TopicCopier {
         this.warn = warn;
     }
 
+    /** The lookup is linearizable, because a deleted copy's origin must not apply to a new topic of the same name. */
     public void reload() {
+        List<TopicDescription> current = client.backups().currentTopics();
         existing.clear();
-        admin.listTopics(false).forEach(topic -> existing.put(topic.name(), topic));
+        current.forEach(topic -> existing.put(topic.name(), topic));
         store.reload();
     }
 

@@ -1,9 +1,11 @@
 package io.millrace.client.admin.recovery;
 
+import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.FetchOptions;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -27,6 +29,13 @@ public interface BackupAdmin {
      * @return offsets that include every write that was acknowledged before the call
      */
     LogBounds bounds(TopicPartition partition);
+
+    /**
+     * Lists the topics with a linearizable read, which needs a majority of the metadata voters.
+     *
+     * @return the topics after every change that completed before the call, except the internal ones
+     */
+    List<TopicDescription> currentTopics();
 
     /**
      * Takes a checkpoint of the cluster.

@@ -3,6 +3,7 @@ package io.millrace.client.internal.admin;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.SecurityAdmin;
+import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.admin.recovery.BackupAdmin;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
@@ -15,18 +16,21 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.protobuf.QuotaConversions;
+import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.BackupServiceGrpc;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitResult;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.ListOffsetsRequest;
+import io.millrace.protocol.v1.ListTopicsRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.StateEntry;
 import io.millrace.protocol.v1.StateItem;
 import io.millrace.protocol.v1.TakeCheckpointRequest;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -66,6 +70,14 @@ public final class DefaultBackupAdmin implements BackupAdmin {
                 .setLinearizable(true);
         return caller.read(MessageServiceGrpc.getListOffsetsMethod(), request.build())
                 .thenApply(it -> new LogBounds(it.getEarliest(), it.getLastStableOffset(), it.getLatest()));
+    }
+
+    @Override
+    public List<TopicDescription> currentTopics() {
+        var request = ListTopicsRequest.newBuilder().setLinearizable(true).build();
+        return Futures.await(caller.read(AdminServiceGrpc.getListTopicsMethod(), request)).getTopicsList().stream()
+                .map(AdminResponses::topic)
+                .toList();
     }
 
     @Override
