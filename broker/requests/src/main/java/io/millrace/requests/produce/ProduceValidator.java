@@ -13,6 +13,7 @@ import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.replica.produce.ContentHashes;
+import io.millrace.protocol.BatchPlacement;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.Idempotence;
 import io.millrace.protocol.KeyPartitioner;
@@ -36,6 +37,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
@@ -225,7 +227,7 @@ public final class ProduceValidator {
             throw new RecordError.EmptyBatch().asException();
         }
         PartitionTarget target = topics.partition(
-                topic, request.hasPartition() ? request.getPartition() : choosePartition(topic, records.get(0)));
+                topic, request.hasPartition() ? request.getPartition() : choosePartition(topic, records));
         long now = wallClockMillis.getAsLong();
         RecordBatchBuilder builder = new RecordBatchBuilder(requestBytesMax);
         if (request.hasTransaction()) {
@@ -603,10 +605,31 @@ public final class ProduceValidator {
         return Bytes.wrap(array, all.unsafeOffset(), end - all.unsafeOffset());
     }
 
-    private int choosePartition(TopicMetadata topic, Record first) {
-        if (first.hasKey()) {
-            return KeyPartitioner.forKey(ByteStrings.toBytes(first.getKey()), topic.partitionCount());
+    /** A conflict also fails a PARTIAL request, because none of its records is the invalid one. */
+    private int choosePartition(TopicMetadata topic, List<Record> records) {
+        BatchPlacement placement = BatchPlacement.of(
+                records.stream().map(record -> partitionOfKey(topic, record)).toList());
+        if (placement instanceof BatchPlacement.Conflict conflict) {
+            throw new RequestError.InvalidRequest(
+                            "records",
+                            "a request writes to one partition, but the key of record " + conflict.index()
+                                    + " belongs to partition " + conflict.partition()
+                                    + " and earlier keys to partition "
+                                    + conflict.earlierPartition()
+                                    + ". Nothing was written. Send one request for each key,"
+                                    + " or group the records by partition and set 'partition'")
+                    .asException();
         }
+        return placement instanceof BatchPlacement.Fixed fixed ? fixed.partition() : nextRoundRobinPartition(topic);
+    }
+
+    private static OptionalInt partitionOfKey(TopicMetadata topic, Record record) {
+        return record.hasKey()
+                ? OptionalInt.of(KeyPartitioner.forKey(ByteStrings.toBytes(record.getKey()), topic.partitionCount()))
+                : OptionalInt.empty();
+    }
+
+    private int nextRoundRobinPartition(TopicMetadata topic) {
         int counter = roundRobinCounters
                 .computeIfAbsent(topic.id(), id -> new AtomicInteger())
                 .getAndIncrement();

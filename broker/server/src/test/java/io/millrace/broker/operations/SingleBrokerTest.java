@@ -29,6 +29,7 @@ import io.millrace.protocol.v1.Header;
 import io.millrace.protocol.v1.ListOffsetsRequest;
 import io.millrace.protocol.v1.ListTopicsRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
+import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResponse;
 import io.millrace.protocol.v1.ProduceStreamRequest;
 import io.millrace.protocol.v1.ProduceStreamResponse;
@@ -209,6 +210,22 @@ class SingleBrokerTest extends SingleBrokerTestBase {
             roundRobin.add(messages.produce(withoutPartition(topic, value("x"))).getPartition());
         }
         assertThat(roundRobin).containsExactlyInAnyOrder(0, 1, 2);
+    }
+
+    @Test
+    void requestWithKeysOfSeveralPartitionsWritesNothing() {
+        String topic = newTopic(3);
+        var request = ProduceRequest.newBuilder().setTopic(topic);
+        for (String key : List.of("alice", "bob", "carol")) {
+            request.getRecordsBuilder().addRecordsBuilder().setKey(utf8(key));
+        }
+
+        assertThatThrownBy(() -> messages.produce(request.build()))
+                .hasMessageContainingAll("INVALID_ARGUMENT", "Send one request for each key");
+        for (int partition = 0; partition < 3; partition++) {
+            assertThat(messages.produce(request.setPartition(partition).build()).getBaseOffset())
+                    .isZero();
+        }
     }
 
     @Test
@@ -394,6 +411,10 @@ class SingleBrokerTest extends SingleBrokerTestBase {
                 .extracting(Topic::getName)
                 .contains(topic)
                 .noneMatch(name -> name.startsWith("__"));
+        var linearizable = ListTopicsRequest.newBuilder().setLinearizable(true).build();
+        assertThat(admin.listTopics(linearizable).getTopicsList())
+                .extracting(Topic::getName)
+                .contains(topic);
     }
 
     @Test

@@ -20,6 +20,7 @@ import io.millrace.client.producer.RecordMetadata;
 import io.millrace.client.producer.SendCallback;
 import io.millrace.client.producer.SendResult;
 import io.millrace.client.tracing.Tracing;
+import io.millrace.protocol.BatchPlacement;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.ProduceResponse;
 import io.millrace.protocol.v1.Transaction;
@@ -28,6 +29,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
@@ -216,24 +218,30 @@ public final class DefaultProducer implements Producer {
             throws InterruptedException {
         ProducerRecord first = batch.get(0).record();
         TopicAccumulator accumulators = topicAccumulator(first.topic());
-        Integer commonPartition = null;
+        List<OptionalInt> partitions = new ArrayList<>();
         for (int i = 0; i < batch.size(); i++) {
             ProducerRecord record = batch.get(i).record();
             if (!record.topic().equals(first.topic())) {
                 throw ProducerErrors.spansPartitions(i, "topic " + record.topic(), "topic " + first.topic());
             }
-            if (record.partition() != null
+            boolean needsPartition = record.partition() != null
                     || record.key() != null
-                    || settings.hooks().partitioner() != null) {
-                int partition = partitionOf(record, accumulators, batch.get(i).bufferBytes(), null);
-                if (commonPartition != null && commonPartition != partition) {
-                    throw ProducerErrors.spansPartitions(i, "partition " + partition, "partition " + commonPartition);
-                }
-                commonPartition = partition;
-            }
+                    || settings.hooks().partitioner() != null;
+            int bytes = batch.get(i).bufferBytes();
+            partitions.add(
+                    needsPartition
+                            ? OptionalInt.of(partitionOf(record, accumulators, bytes, null))
+                            : OptionalInt.empty());
+        }
+        BatchPlacement placement = BatchPlacement.of(partitions);
+        if (placement instanceof BatchPlacement.Conflict conflict) {
+            throw ProducerErrors.spansPartitions(
+                    conflict.index(), "partition " + conflict.partition(), "partition " + conflict.earlierPartition());
         }
         return accumulators.accumulator(
-                commonPartition == null ? partitionOf(first, accumulators, totalBytes, null) : commonPartition);
+                placement instanceof BatchPlacement.Fixed fixed
+                        ? fixed.partition()
+                        : partitionOf(first, accumulators, totalBytes, null));
     }
 
     private void accept(ProducerRecord record, SendCallback completion, @Nullable StagedRecords staged)
