@@ -17,6 +17,7 @@ import io.millrace.client.common.TlsSettings;
 import io.millrace.grpc.MillraceGrpc;
 import io.millrace.protocol.v1.AdminServiceClient;
 import io.millrace.protocol.v1.CreateTopicRequest;
+import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.MessageService;
 import io.millrace.protocol.v1.MessageServiceClient;
 import java.io.IOException;
@@ -60,6 +61,10 @@ public final class Main {
             long chunks = upload(Path.of(args[1]), messages, topic, system);
             long bytes = download(Path.of(args[2]), chunks, messages, topic, system);
             System.out.println("Sent " + bytes + " bytes through the topic " + topic);
+            if (chunks > 0) {
+                System.out.println("The last chunk has "
+                        + fetch(messages, topic, chunks - 1).size() + " bytes");
+            }
         } finally {
             system.terminate();
         }
@@ -110,6 +115,16 @@ public final class Main {
                 })
                 .runWith(FileIO.toPath(file), system);
         return await(written).getCount();
+    }
+
+    /** Reads the value of an acknowledged record with one unary call. {@link ConsumerActor} uses a stream instead. */
+    static ByteString fetch(MessageService messages, String topic, long offset) {
+        var request = FetchRequest.newBuilder()
+                .setTopic(topic)
+                .setPartition(0)
+                .setOffset(offset)
+                .setLinearizable(true); // sees the record even if the leader has just changed
+        return await(messages.fetch(request.build())).getRecords(0).getValue();
     }
 
     private static <T> ActorRef<T> spawn(Behavior<T> behavior, String name, ActorSystem<SpawnProtocol.Command> system) {

@@ -2,6 +2,7 @@ package com.example.transfer;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
@@ -23,6 +24,7 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Map;
+import java.util.concurrent.CompletionException;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -63,7 +65,17 @@ class ActorsTest {
             consumer.tell(ConsumerActor.Next.INSTANCE);
         }
 
+        assertEquals("event 7", Main.fetch(messages, "events", 7).toStringUtf8());
         KIT.stop(consumer);
+    }
+
+    @Test
+    void aMisspeltTopicFails(EmbeddedCluster cluster) {
+        var messages = MessageServiceClient.create(settings(cluster, cluster.adminCredentials()), KIT.system());
+
+        var failure = assertThrows(CompletionException.class, () -> Main.fetch(messages, "evnets", 0));
+        assertEquals(Status.Code.NOT_FOUND, Status.fromThrowable(failure).getCode());
+        deliveries.expectTerminated(KIT.spawn(ConsumerActor.create(messages, "evnets", deliveries.ref())), TIMEOUT);
     }
 
     @Test
