@@ -65,6 +65,18 @@
       <version>${project.version}</version>
       <scope>test</scope>
     </dependency>
+    <!-- For the examples of the guides. -->
+    <dependency>
+      <groupId>io.millrace</groupId>
+      <artifactId>millrace-akka-grpc</artifactId>
+      <version>${project.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>com.typesafe.akka</groupId>
+      <artifactId>akka-actor-testkit-typed_${scala.binary.version}</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>
