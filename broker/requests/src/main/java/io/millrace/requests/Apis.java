@@ -200,7 +200,6 @@ public record Apis(
                 timeouts,
                 errors,
                 settings.partition().fetchBytesMax(),
-                backend.responseMemory(),
                 backend.schemaResolver(),
                 executor);
         TransactionalCommits commits = new TransactionalCommits(access, backend.groups(), backend.transactions());

@@ -5,7 +5,6 @@ import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorSystem;
 import io.millrace.broker.listener.grpc.GrpcServer;
 import io.millrace.broker.listener.kafka.KafkaProtocol;
-import io.millrace.broker.listener.nativeprotocol.NativeProtocol;
 import io.millrace.broker.listener.net.ClientConnectionRegistry;
 import io.millrace.broker.listener.net.ClientListener;
 import io.millrace.broker.listener.net.ClientProtocol;
@@ -73,7 +72,7 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
                         2 * live.get().clientListener().limits().receiveBytesMax()));
         GrpcServer grpc = new GrpcServer(system, live, apis, readiness::isReady);
         List<ClientProtocol> protocols = List.of(
-                grpc, new NativeProtocol(apis, live.get(), queues), new KafkaProtocol(apis, live, queues, meters));
+                grpc,  new KafkaProtocol(apis, live, queues, meters));
 
         registerMeters(meters, protocols);
         clients.connections().setQuota(apis.quotas().connections(), apis.quotas()::owner);

@@ -14,13 +14,8 @@ import io.grpc.Status;
 import io.grpc.protobuf.ProtoServiceDescriptorSupplier;
 import io.grpc.protobuf.ProtoUtils;
 import io.millrace.protocol.security.CertifiedKey;
-import io.millrace.protocol.v1.NativeHandshakeRequest;
-import io.millrace.protocol.v1.NativeHandshakeResponse;
 import io.millrace.testing.Checkout;
-import java.io.DataInputStream;
-import java.io.DataOutputStream;
 import java.io.IOException;
-import java.net.Socket;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
@@ -104,8 +99,6 @@ final class AnyRequestClient {
     String send(String request, String json) throws Exception {
         if (request.startsWith("GET ") || request.startsWith("POST ")) {
             return sendHttp(request, json);
-        } else if (request.startsWith("native ")) {
-            return sendNative(Objects.requireNonNull(RPCS.get(request.substring("native ".length()))), json);
         }
         try (Call call = open(request, json)) {
             return call.next();
@@ -172,38 +165,6 @@ final class AnyRequestClient {
                 .findFirst()
                 .orElse("HTTP_" + response.statusCode());
         return "reason: " + reason + " " + response.body();
-    }
-
-    private String sendNative(MethodDescriptor method, String json) throws IOException {
-        int port = broker.settings().clientListener().address().port();
-        try (Socket socket =
-                broker.sslContext(Optional.empty()).getSocketFactory().createSocket("127.0.0.1", port)) {
-            socket.setSoTimeout(TIMEOUT_SECONDS * 1_000);
-            socket.setTcpNoDelay(true);
-            DataInputStream in = new DataInputStream(socket.getInputStream());
-            DataOutputStream out = new DataOutputStream(socket.getOutputStream());
-            out.writeBytes("MLRC");
-            write(
-                    out,
-                    NativeHandshakeRequest.newBuilder()
-                            .setVersion(1)
-                            .setMethod(method.getName())
-                            .setAuthorization(authorization.orElse(""))
-                            .build());
-            in.skipNBytes("MLRC".length());
-            NativeHandshakeResponse handshake = NativeHandshakeResponse.parseFrom(in.readNBytes(in.readInt()));
-            if (handshake.hasError()) {
-                return handshake.toString();
-            }
-            write(out, parse(method, json));
-            return DynamicMessage.parseFrom(method.getOutputType(), in.readNBytes(in.readInt()))
-                    .toString();
-        }
-    }
-
-    private static void write(DataOutputStream out, Message message) throws IOException {
-        out.writeInt(message.getSerializedSize());
-        message.writeTo(out);
     }
 
     private static String fullName(MethodDescriptor method) {

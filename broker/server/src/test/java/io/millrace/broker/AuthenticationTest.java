@@ -19,14 +19,12 @@ import io.grpc.stub.StreamObserver;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.v1.CreateUserRequest;
 import io.millrace.protocol.v1.DeleteUserRequest;
-import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.GetIdentityRequest;
 import io.millrace.protocol.v1.GetIdentityResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceStreamRequest;
 import io.millrace.protocol.v1.ProduceStreamResponse;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
-import java.io.IOException;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
@@ -43,7 +41,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Authentication in a real broker, over gRPC, the native protocol and HTTP. */
+/** Authentication in a real broker, over gRPC and HTTP. */
 @Tag("slow")
 @Timeout(120)
 class AuthenticationTest {
@@ -140,17 +138,12 @@ class AuthenticationTest {
         ProduceStreamRequest request = ProduceStreamRequest.getDefaultInstance();
         stream.onNext(request);
         responded.get();
-        try (RawNativeConnection connection = connect(Optional.empty())) {
-            assertThat(connection.handshake("ProduceStream", "", dave.get()).hasError())
-                    .isFalse();
 
             SecurityServiceGrpc.newBlockingStub(broker.channel())
                     .deleteUser(DeleteUserRequest.newBuilder().setName("dave").build());
 
             stream.onNext(request);
             assertThat(ended.get().getDescription()).contains("the session has expired");
-            assertThat(connection.awaitClose()).isTrue();
-        }
         assertThat(broker.http("GET", "/api/v1/identity", dave, Optional.empty())
                         .statusCode())
                 .isEqualTo(401);
@@ -165,7 +158,6 @@ class AuthenticationTest {
         assertThat(broker.http("GET", "/api/v1/identity", authorization, certificate)
                         .body())
                 .contains(principal, mechanism);
-        assertThat(nativeError(authorization, certificate)).isEmpty();
     }
 
     private static void assertRejected(Optional<String> authorization, Optional<CertifiedKey> certificate)
@@ -176,24 +168,11 @@ class AuthenticationTest {
         HttpResponse<String> response = broker.http("GET", "/api/v1/identity", authorization, certificate);
         assertThat(response.statusCode()).isEqualTo(401);
         assertThat(response.headers().allValues("WWW-Authenticate")).anyMatch(value -> value.startsWith("Basic "));
-        assertThat(nativeError(authorization, certificate)).contains(ErrorReason.NOT_AUTHENTICATED);
     }
 
     private static GetIdentityResponse identity(Optional<String> authorization, Optional<CertifiedKey> certificate) {
         return SecurityServiceGrpc.newBlockingStub(broker.newChannel(authorization, certificate))
                 .getIdentity(GetIdentityRequest.getDefaultInstance());
-    }
-
-    private static Optional<ErrorReason> nativeError(Optional<String> authorization, Optional<CertifiedKey> certificate)
-            throws IOException {
-        try (RawNativeConnection connection = connect(certificate)) {
-            var response = connection.handshake("FetchStream", "", authorization.orElse(""));
-            return response.hasError() ? Optional.of(response.getError().getReason()) : Optional.empty();
-        }
-    }
-
-    private static RawNativeConnection connect(Optional<CertifiedKey> certificate) throws IOException {
-        return new RawNativeConnection(broker, broker.sslContext(certificate).getSocketFactory());
     }
 
     private static int anonymousStatus(String path) throws Exception {

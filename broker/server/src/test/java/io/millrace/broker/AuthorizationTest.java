@@ -228,8 +228,6 @@ class AuthorizationTest {
                         AnyRequestClient.RPCS.keySet(),
                         RegisteredEndpoints.of(broker.broker().system()),
                         List.of(
-                                "native ProduceStream",
-                                "native FetchStream",
                                 "grpc.health.v1.Health/Check",
                                 "grpc.health.v1.Health/Watch",
                                 "grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
@@ -251,7 +249,7 @@ class AuthorizationTest {
     @MethodSource("requests")
     void requestNeedsExactlyTheDocumentedRights(String name) throws Exception {
         PermissionsTable.Row row = Objects.requireNonNull(table.get(name), name + " has no row in permissions.md");
-        String rpc = name.contains(" /") && !row.rpcs().isEmpty() ? row.rpcs().get(0) : name.replace("native ", "");
+        String rpc = name.contains(" /") && !row.rpcs().isEmpty() ? row.rpcs().get(0) : name;
         prepareFor(rpc, row);
         String request = name.replace("{topic}", topic)
                 .replace("{message}", "public:1")

@@ -18,7 +18,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -44,26 +43,25 @@ class BrokerFairShareTest {
         broker.close();
     }
 
-    private static RawNativeConnection connect(String user) throws IOException {
-        return new RawNativeConnection(
-                broker, broker.sslContext(Optional.of(broker.issueClient(user))).getSocketFactory());
+    private static RawGrpcStream connect(String user) throws IOException {
+        return RawGrpcStream.openAs(broker, user, "FetchStream");
     }
 
     @Test
     void connectionsOfOnePrincipalLeaveSomeForOthersAtTheSameAddress() throws Exception {
-        List<RawNativeConnection> held = new ArrayList<>();
+        List<RawGrpcStream> held = new ArrayList<>();
         do {
             held.add(connect("mallory"));
         } while (held.size() < 20
-                && !held.get(held.size() - 1).handshake("FetchStream", "").hasError());
+                && held.get(held.size() - 1).isAccepted());
 
         assertThat(held).hasSizeBetween(9, 11);
-        try (RawNativeConnection bob = connect("bob")) {
-            assertThat(bob.handshake("FetchStream", "").hasError()).isFalse();
+        try (RawGrpcStream bob = connect("bob")) {
+            assertThat(bob.isAccepted()).isTrue();
         }
         assertThat(broker.http("/api/v1/health").body()).contains("connections_per_address", "User:mallory");
         assertThat(broker.http("/metrics").body()).contains("grpc_calls", "response_bytes", "consume_streams");
-        for (RawNativeConnection connection : held) {
+        for (RawGrpcStream connection : held) {
             connection.close();
         }
     }
@@ -81,10 +79,8 @@ class BrokerFairShareTest {
                         .addAcls(AclConversions.toProto(
                                 Acl.allow(Principal.ANY_USER, Operation.READ, Resource.topic("t"))))
                         .build());
-        try (RawNativeConnection eve = connect("eve");
-                RawNativeConnection bob = connect("bob")) {
-            eve.handshake("FetchStream", "");
-            bob.handshake("FetchStream", "");
+        try (RawGrpcStream eve = connect("eve");
+                RawGrpcStream bob = connect("bob")) {
             for (int id = 1; id <= 11; id++) {
                 eve.send(fetch(id, 30_000));
             }

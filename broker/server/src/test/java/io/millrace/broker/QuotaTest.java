@@ -80,7 +80,7 @@ class QuotaTest extends SingleBrokerTestBase {
         alter(AlterQuotaRequest.newBuilder().setProduceBytesPerSecond(2_000));
         Record small =
                 Record.newBuilder().setValue(ByteString.copyFromUtf8("x")).build();
-        try (RawNativeConnection connection = RawNativeConnection.open(broker, "ProduceStream")) {
+        try (RawGrpcStream connection = RawGrpcStream.open(broker, "ProduceStream")) {
             connection.send(streamed(1, records(topic, 0, LARGE), 120_000)); // a debt of 49 s
             assertThat(connection.receive(ProduceStreamResponse.parser()).hasResponse())
                     .isTrue();
@@ -118,7 +118,7 @@ class QuotaTest extends SingleBrokerTestBase {
                 .addPartitions(FetchPartition.newBuilder().setTopic(topic))
                 .build();
         Map<Long, FetchResponse> responses = new HashMap<>();
-        try (RawNativeConnection connection = RawNativeConnection.open(broker, "FetchStream")) {
+        try (RawGrpcStream connection = RawGrpcStream.open(broker, "FetchStream")) {
             connection.send(FetchStreamRequest.newBuilder()
                     .setCorrelationId(1)
                     .setRequest(single)
@@ -195,12 +195,12 @@ class QuotaTest extends SingleBrokerTestBase {
     }
 
     @Test
-    void connectionsOfBothProtocolsCountUntilTheyClose() throws Exception {
+    void connectionsCountUntilTheyClose() throws Exception {
         alter(AlterQuotaRequest.newBuilder().setConnections(2)); // the shared channel is the first
         var secondChannel = SecurityServiceGrpc.newBlockingStub(broker.newChannel(Optional.empty(), Optional.empty()));
-        RawNativeConnection second = connectWhenAllowed();
-        try (RawNativeConnection third = new RawNativeConnection(broker)) {
-            assertThat(third.handshake("FetchStream", "").getError().getReason())
+        RawGrpcStream second = connectWhenAllowed();
+        try (RawGrpcStream third = RawGrpcStream.open(broker, "ProduceStream")) {
+            assertThat(errorOf(third.awaitEnd()).reason())
                     .isEqualTo(ErrorReason.QUOTA_EXCEEDED);
         }
         GrpcError rejected = failure(() -> secondChannel.listQuotas(ListQuotasRequest.getDefaultInstance()));
@@ -208,17 +208,17 @@ class QuotaTest extends SingleBrokerTestBase {
         assertThat(rejected.data()).containsEntry("quota", "connections").containsEntry("limit", "2");
 
         second.close();
-        try (RawNativeConnection replacement = connectWhenAllowed()) {
+        try (RawGrpcStream replacement = connectWhenAllowed()) {
             alter(AlterQuotaRequest.newBuilder().setConnections(1));
-            assertThat(replacement.awaitClose()).isTrue();
+            assertThat(replacement.awaitEnd()).hasMessageStartingWith("UNAVAILABLE");
         }
     }
 
     /** The broker notices a closed connection with a delay. */
-    private static RawNativeConnection connectWhenAllowed() {
+    private static RawGrpcStream connectWhenAllowed() {
         return Await.untilReturned(() -> {
-            RawNativeConnection connection = new RawNativeConnection(broker);
-            if (connection.handshake("ProduceStream", "").hasError()) {
+            RawGrpcStream connection = RawGrpcStream.open(broker, "ProduceStream");
+            if (!connection.isAccepted()) {
                 connection.close();
                 throw new AssertionError("the broker rejects the connection");
             }

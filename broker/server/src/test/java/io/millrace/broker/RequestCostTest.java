@@ -123,11 +123,6 @@ class RequestCostTest {
             for (HostileRequests generator : generators(HostileRequests.arrays(method.getInputType(), ""))) {
                 String json = JSON.writeValueAsString(generator.json(method.getInputType()));
                 check(method.getName() + " " + generator, () -> send(client, method, json));
-                if (Set.of("ProduceStream", "FetchStream").contains(method.getName())) {
-                    String request = "native " + method.getName();
-                    check(request + " " + generator, () -> client.send(request, json)
-                            .length());
-                }
                 // The actions of the HTTP API are named after their methods.
                 String action = "POST /api/v1/actions/"
                         + method.getName().replaceAll("\\B([A-Z])", "-$1").toLowerCase(Locale.ROOT);

@@ -117,7 +117,7 @@ public abstract class SingleBrokerTestBase {
         return end.join();
     }
 
-    private static MethodDescriptor<byte[], byte[]> rawMethod(String method, MethodDescriptor.MethodType type) {
+    static MethodDescriptor<byte[], byte[]> rawMethod(String method, MethodDescriptor.MethodType type) {
         MethodDescriptor.Marshaller<byte[]> raw = new MethodDescriptor.Marshaller<>() {
             @Override
             public InputStream stream(byte[] value) {

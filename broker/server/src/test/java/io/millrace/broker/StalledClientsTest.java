@@ -49,7 +49,6 @@ class StalledClientsTest {
             Pattern.compile("^millrace_response_buffer_bytes(?:\\{[^}]*})? (\\S+)$", Pattern.MULTILINE);
 
     private final List<ManagedChannel> channels = new ArrayList<>();
-    private final List<RawNativeConnection> connections = new ArrayList<>();
 
     @Test
     void stalledClientsUseBoundedMemoryAndOthersKeepReading(@TempDir Path directory) throws Exception {
@@ -70,25 +69,12 @@ class StalledClientsTest {
                     single.halfClose();
                 }
             }
-            for (int i = 0; i < 3; i++) {
-                RawNativeConnection connection = RawNativeConnection.open(broker, "FetchStream");
-                connections.add(connection);
-                for (int j = 0; j < REQUESTS; j++) {
-                    connection.send(FetchStreamRequest.newBuilder()
-                            .setCorrelationId(j)
-                            .setRequest(fetchRequest(j))
-                            .build());
-                }
-            }
             Await.until("responses are buffered", () -> bufferedBytes(broker) >= RESPONSE_MEMORY_BYTES / 5.0);
             for (int round = 0; round < 20; round++) {
                 assertThat(read(broker)).isEqualTo(RECORDS);
                 assertThat(bufferedBytes(broker)).isLessThan(RESPONSE_MEMORY_BYTES);
             }
             channels.forEach(ManagedChannel::shutdownNow);
-            for (RawNativeConnection connection : connections) {
-                connection.close();
-            }
             Await.until("the memory is released", () -> bufferedBytes(broker) == 0);
         } finally {
             channels.forEach(ManagedChannel::shutdownNow);
@@ -100,7 +86,7 @@ class StalledClientsTest {
     void produceResponsesAreBounded(@TempDir Path directory) throws Exception {
         try (TestBroker broker = TestBroker.start(
                         directory, Map.of("millrace.client.response-memory", RESPONSE_MEMORY_BYTES + ""));
-                RawNativeConnection connection = RawNativeConnection.open(broker, "ProduceStream")) {
+                RawGrpcStream connection = RawGrpcStream.open(broker, "ProduceStream")) {
             fill(broker);
             Record bad = Record.newBuilder().setTimestampMillis(-1).build();
             ProduceStreamRequest request = ProduceStreamRequest.newBuilder()

@@ -100,8 +100,8 @@ class TlsInBrokerTest {
                 .build();
         ByteString whole = messages.fetch(request).getRecordBatches();
 
-        try (RawNativeConnection connection = new RawNativeConnection(broker, sockets())) {
-            assertThat(connection.handshake("FetchStream", "").hasError()).isFalse();
+        try (RawGrpcStream connection = RawGrpcStream.openAs(broker, "ops", "FetchStream")) {
+            assertThat(connection.isAccepted()).isTrue();
             for (int id = 1; id <= count; id++) {
                 connection.send(FetchStreamRequest.newBuilder()
                         .setCorrelationId(id)
@@ -112,7 +112,7 @@ class TlsInBrokerTest {
                 byte[] frame = connection.receive();
                 ByteString sent =
                         FetchStreamResponse.parseFrom(frame).getResponse().getRecordBatches();
-                assertThat(sent.size()).as("several chunks").isGreaterThan(300_000);
+                assertThat(sent.size()).as("several frames").isGreaterThan(300_000);
                 assertThat(whole.startsWith(sent)).isTrue();
                 assertThat(ByteString.copyFrom(frame).endsWith(sent))
                         .as("read from the file")
@@ -123,8 +123,8 @@ class TlsInBrokerTest {
 
     @Test
     void reloadAffectsOnlyNewConnectionsAndIsMonitored() throws Exception {
-        try (RawNativeConnection established = new RawNativeConnection(broker, sockets())) {
-            assertThat(established.handshake("FetchStream", "").hasError()).isFalse();
+        try (RawGrpcStream established = RawGrpcStream.openAs(broker, "ops", "FetchStream")) {
+            assertThat(established.isAccepted()).isTrue();
 
             Files.writeString(broker.security().brokerCertificateFile(1), "broken");
             awaitMetric("millrace_tls_reload_failed 1");

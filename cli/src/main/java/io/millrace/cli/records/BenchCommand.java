@@ -52,9 +52,6 @@ public final class BenchCommand implements Callable<Integer> {
     private final ConnectionOptions connection = new ConnectionOptions();
 
     @Mixin
-    private final TransportOption transport = new TransportOption();
-
-    @Mixin
     private final TopicArgument topic = new TopicArgument();
 
     @Mixin
@@ -119,12 +116,12 @@ public final class BenchCommand implements Callable<Integer> {
         checkArguments();
         ProducerSettings settings = settings();
         if (read) {
-            try (MillraceClient client = connection.client(console, transport.value())) {
+            try (MillraceClient client = connection.client(console)) {
                 new ReadBench(console, topic.name(), followerRead, json).run(client);
                 return ExitStatus.OK;
             }
         }
-        try (MillraceClient client = connection.client(console, transport.value());
+        try (MillraceClient client = connection.client(console);
                 Producer producer = client.newProducer(settings)) {
             client.partitions(topic.name()); // an unknown topic fails here, with one clear error
             LoadGenerator.Result result = new LoadGenerator(rate, warmUp, duration).run(target(producer));

@@ -79,9 +79,6 @@ public final class ConsumeCommand implements Runnable {
     private final ConnectionOptions connection = new ConnectionOptions();
 
     @Mixin
-    private final TransportOption transport = new TransportOption();
-
-    @Mixin
     private final TopicArgument topic = new TopicArgument();
 
     @Mixin
@@ -163,7 +160,7 @@ public final class ConsumeCommand implements Runnable {
     public void run() {
         StartOffset start = checkArguments();
         checkFormat();
-        try (MillraceClient client = connection.client(console, transport.value());
+        try (MillraceClient client = connection.client(console);
                 ThrottleNotice throttled = ThrottleNotice.watch(console, client)) {
             RecordFormat recordFormat = RecordFormat.parse(format, raw.decoder(client, console));
             if (group != null) {

@@ -80,9 +80,6 @@ public final class ProduceCommand implements Callable<Integer> {
     private final ConnectionOptions connection = new ConnectionOptions();
 
     @Mixin
-    private final TransportOption transport = new TransportOption();
-
-    @Mixin
     private final TopicArgument topic = new TopicArgument();
 
     @Mixin
@@ -202,7 +199,7 @@ public final class ProduceCommand implements Callable<Integer> {
         }
         startedNanos = System.nanoTime();
         shownNanos = startedNanos;
-        try (MillraceClient client = connection.client(console, transport.value());
+        try (MillraceClient client = connection.client(console);
                 ThrottleNotice throttled = ThrottleNotice.watch(console, client);
                 InputStream in = open();
                 Producer producer = client.newProducer(compression

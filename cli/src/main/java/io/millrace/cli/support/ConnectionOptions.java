@@ -5,7 +5,6 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.TlsSettings;
-import io.millrace.client.common.Transport;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -69,12 +68,7 @@ public final class ConnectionOptions {
 
     /** Creates a client for these options. It connects lazily. */
     public MillraceClient client(Console console) {
-        return client(console, Transport.AUTO);
-    }
-
-    /** Creates a client that produces and fetches over the given transport. It connects lazily. */
-    public MillraceClient client(Console console, Transport transport) {
-        return build(builder(console).transport(transport));
+        return build(builder(console));
     }
 
     /** Creates a client, and reports unusable TLS files as an error of the command. */

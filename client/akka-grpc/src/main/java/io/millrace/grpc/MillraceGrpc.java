@@ -6,7 +6,7 @@ import akka.grpc.GrpcClientSettings;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.TlsSettings;
-import io.millrace.client.internal.network.TransportFactory;
+import io.millrace.client.internal.network.ConnectionPool;
 import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.protocol.grpc.AkkaNameResolution;
 import java.util.List;
@@ -65,7 +65,7 @@ public final class MillraceGrpc {
                 .withChannelBuilderOverrides(channel -> security.applyTo(channel)
                         .keepAliveTime(KEEP_ALIVE_SECONDS, TimeUnit.SECONDS)
                         .keepAliveTimeout(KEEP_ALIVE_SECONDS, TimeUnit.SECONDS)
-                        .maxInboundMessageSize(TransportFactory.RESPONSE_BYTES_MAX));
+                        .maxInboundMessageSize(ConnectionPool.RESPONSE_BYTES_MAX));
         return AkkaNameResolution.withResolver(settings, arguments -> new BootstrapResolver(brokers, arguments));
     }
 }

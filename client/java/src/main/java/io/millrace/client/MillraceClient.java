@@ -19,7 +19,6 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.RetryPolicy;
 import io.millrace.client.common.ThrottleTime;
 import io.millrace.client.common.TlsSettings;
-import io.millrace.client.common.Transport;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.GroupSettings;
@@ -39,7 +38,6 @@ import io.millrace.client.internal.network.ClusterIdPin;
 import io.millrace.client.internal.network.ConnectionPool;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
-import io.millrace.client.internal.network.TransportFactory;
 import io.millrace.client.internal.producer.DefaultProducer;
 import io.millrace.client.internal.producer.DefaultTransactionalProcessor;
 import io.millrace.client.internal.producer.DefaultTransactionalProducer;
@@ -125,7 +123,7 @@ public final class MillraceClient implements AutoCloseable {
         this.timers = timers;
         this.random = random;
         this.connections =
-                new ConnectionPool(channels, settings.transport(), pin, security, executor, timers, random.nextInt());
+                new ConnectionPool(channels, security, executor, timers, random.nextInt());
         this.caller = new RetryingCaller(settings, connections, timers, monitorTimers, random);
         this.scheduler = new DefaultScheduler(settings, caller, timers);
         this.onClose = onClose;
@@ -535,7 +533,6 @@ public final class MillraceClient implements AutoCloseable {
         private Duration shutdownTimeout = Duration.ofSeconds(30);
         private String clusterId = "";
         private long roleVersion;
-        private Transport transport = Transport.AUTO;
         private Tracing tracing = Tracing.NONE;
         private @Nullable TlsSettings tls;
         private @Nullable Credentials credentials;
@@ -682,17 +679,6 @@ public final class MillraceClient implements AutoCloseable {
         }
 
         /**
-         * Sets the protocol for produce and fetch requests. The default is {@link Transport#AUTO}.
-         *
-         * @param newTransport the protocol, and whether the client may fall back to gRPC
-         * @return this builder
-         */
-        public Builder transport(Transport newTransport) {
-            transport = newTransport;
-            return this;
-        }
-
-        /**
          * Enables TLS for all connections. By default, the client uses plaintext.
          *
          * @param newTls the certificates to trust and to present
@@ -756,7 +742,6 @@ public final class MillraceClient implements AutoCloseable {
                     METADATA_AGE_MAX,
                     retryPolicy,
                     rack,
-                    transport,
                     tracing,
                     clientId,
                     shutdownTimeout);
@@ -796,7 +781,7 @@ timers.close();
                     .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) CONNECT_TIMEOUT.toMillis())
                     .keepAliveTime(KEEP_ALIVE.toNanos(), TimeUnit.NANOSECONDS)
                     .keepAliveTimeout(KEEP_ALIVE_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS)
-                    .maxInboundMessageSize(TransportFactory.RESPONSE_BYTES_MAX)
+                    .maxInboundMessageSize(ConnectionPool.RESPONSE_BYTES_MAX)
                     .build();
         }
     }

@@ -4,7 +4,6 @@ import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.RetryPolicy;
-import io.millrace.client.common.Transport;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.ClusterIdPin;
 import io.millrace.client.internal.network.Futures;
@@ -69,7 +68,6 @@ public final class ClientFixture implements AutoCloseable {
                 Duration.ofSeconds(10),
                 RetryPolicy.DEFAULT,
                 rack,
-                Transport.GRPC,
                 Tracing.NONE,
                 "test",
                 shutdownTimeout);

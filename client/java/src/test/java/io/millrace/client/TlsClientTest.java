@@ -13,7 +13,6 @@ import io.millrace.client.common.Credentials;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.TlsSettings;
-import io.millrace.client.common.Transport;
 import io.millrace.protocol.security.CertificateAuthority;
 import io.millrace.protocol.security.Pem;
 import io.millrace.protocol.security.TlsStores;
@@ -38,8 +37,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 
 /** The client against servers with certificates that a real broker refuses to use. */
 @Timeout(60)
@@ -75,20 +72,18 @@ class TlsClientTest {
                 .hasMessageContaining("missing.pem");
     }
 
-    @ParameterizedTest
-    @EnumSource(Transport.class)
-    void namesTheProblemOfABrokerCertificate(Transport transport) throws IOException {
-        assertThat(problemWith(server("other.example", 600), transport)).isEqualTo("wrong_host");
-        assertThat(problemWith(server("127.0.0.1", -60), transport)).isEqualTo("expired_certificate");
+    @Test
+    void namesTheProblemOfABrokerCertificate() throws IOException {
+        assertThat(problemWith(server("other.example", 600))).isEqualTo("wrong_host");
+        assertThat(problemWith(server("127.0.0.1", -60))).isEqualTo("expired_certificate");
     }
 
-    @ParameterizedTest
-    @EnumSource(Transport.class)
-    void recognizesAPlaintextPort(Transport transport) throws IOException {
+    @Test
+    void recognizesAPlaintextPort() throws IOException {
         try (ServerSocket plaintext = new ServerSocket(0, 5, InetAddress.getLoopbackAddress())) {
             new Thread(() -> respondInPlaintext(plaintext)).start();
 
-            assertThat(problemWith("127.0.0.1:" + plaintext.getLocalPort(), transport))
+            assertThat(problemWith("127.0.0.1:" + plaintext.getLocalPort()))
                     .isEqualTo("tls_not_supported");
         }
     }
@@ -127,8 +122,8 @@ class TlsClientTest {
         return MillraceClient.builder().bootstrap(addresses).tls(tls);
     }
 
-    private String problemWith(String address, Transport transport) {
-        try (MillraceClient client = builder(address).transport(transport).build()) {
+    private String problemWith(String address) {
+        try (MillraceClient client = builder(address).build()) {
             MillraceException failure =
                     ClientFixture.failureOf(client.reader("orders", 0).fetch(0));
             assertThat(failure.errorCode()).as(failure.getMessage()).isEqualTo(ErrorCode.TLS_HANDSHAKE_FAILED);

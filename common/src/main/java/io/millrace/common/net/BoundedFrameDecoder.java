@@ -29,8 +29,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the event loop of its channel.
  */
 public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
-    /** The number of leading bytes that an {@link OversizedFrame} retains. */
-    public static final int OVERSIZED_PREFIX_BYTES = 16;
 
     /** The largest ratio of buffer size to bytes received. A higher value copies less, but is cheaper to abuse. */
     private static final int GROWTH_FACTOR = 4;
@@ -39,26 +37,9 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
 
     private static final byte[] EMPTY = new byte[0];
 
-    /** What to do with a frame above the size limit. */
-    public enum OversizePolicy {
-        /** Close the connection. */
-        CLOSE,
-        /** Discard the frame, and then pass an {@link OversizedFrame} to the next handler. */
-        SKIP
-    }
-
-    /**
-     * A frame that was discarded because of its size.
-     *
-     * @param prefix its first bytes, at most {@link #OVERSIZED_PREFIX_BYTES}
-     * @param bytes its size
-     */
-    public record OversizedFrame(ByteBuffer prefix, int bytes) {}
-
     private final ReceiveMemoryPool pool;
     private final Duration timeout;
     private final IntSupplier frameBytesMax;
-    private final OversizePolicy oversizePolicy;
 
     private @Nullable ChannelHandlerContext context;
     private @Nullable ReadControl reads;
@@ -79,7 +60,6 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     // The current frame
     private int lengthBytesRead;
     private int length;
-    private boolean oversized;
     private int bodyBytesRead;
     private byte[] body = EMPTY;
     private int chargedBytes;
@@ -96,11 +76,10 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
      * @param frameBytesMax the size limit, evaluated for each frame after the previous one has been handled
      */
     public BoundedFrameDecoder(
-            ReceiveMemoryPool pool, Duration timeout, IntSupplier frameBytesMax, OversizePolicy oversizePolicy) {
+            ReceiveMemoryPool pool, Duration timeout, IntSupplier frameBytesMax) {
         this.pool = pool;
         this.timeout = timeout;
         this.frameBytesMax = frameBytesMax;
-        this.oversizePolicy = oversizePolicy;
     }
 
     /**
@@ -242,8 +221,7 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
             length = (length << Byte.SIZE) | in.readUnsignedByte();
         }
         int limit = frameBytesMax.getAsInt();
-        oversized = length > limit;
-        if (length < 0 || (oversized && oversizePolicy == OversizePolicy.CLOSE)) {
+        if (length < 0 || length > limit) {
             reject(
                     Reason.INVALID_LENGTH,
                     "Frame is too large: " + Integer.toUnsignedString(length) + " bytes; the limit is " + limit);
@@ -255,27 +233,22 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     /** Returns whether the frame is complete. */
     private boolean readBody(ByteBuf in) {
         int arrived = Math.min(in.readableBytes(), length - bodyBytesRead);
-        int retainedMax = oversized ? Math.min(length, OVERSIZED_PREFIX_BYTES) : length;
-        int retained = Math.max(0, Math.min(arrived, retainedMax - bodyBytesRead));
-        boolean isComplete = bodyBytesRead + arrived == length;
-        if (retained > 0) {
-            int needed = bodyBytesRead + retained;
-            if (needed > body.length && !grow(needed, retainedMax, isComplete)) {
-                return false;
-            }
-            in.readBytes(body, bodyBytesRead, retained);
+        int needed = bodyBytesRead + arrived;
+        boolean isComplete = needed == length;
+        if (needed > body.length && !grow(needed, isComplete)) {
+            return false;
         }
-        in.skipBytes(arrived - retained);
-        bodyBytesRead += arrived;
+        in.readBytes(body, bodyBytesRead, arrived);
+        bodyBytesRead = needed;
         return isComplete;
     }
 
     /** Returns false if the connection was evicted. A frame that is about to be delivered is not charged. */
-    private boolean grow(int needed, int retainedMax, boolean isComplete) {
+    private boolean grow(int needed,  boolean isComplete) {
         int capacity = needed;
         if (!isComplete) {
             long wanted = (long) Math.max(needed, earlierFrameBytes) * GROWTH_FACTOR;
-            capacity = (int) Math.min(wanted, account().requestBuffer(retainedMax, needed));
+            capacity = (int) Math.min(wanted, account().requestBuffer(length, needed));
             if (!account().charge(capacity - chargedBytes)) {
                 onEvicted();
                 return false;
@@ -294,12 +267,11 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
         creditsEarlierFrames = true;
     }
 
-    private Object takeFrame() {
+    private ByteBuffer takeFrame() {
         if (creditsEarlierFrames) {
             earlierFrameBytes = Math.max(earlierFrameBytes, Math.min(length, CREDIT_BYTES_MAX));
         }
-        ByteBuffer bytes = ByteBuffer.wrap(body);
-        Object frame = oversized ? new OversizedFrame(bytes, length) : bytes;
+        ByteBuffer frame = ByteBuffer.wrap(body);
         if (chargedBytes > 0) {
             account().release(chargedBytes);
         }

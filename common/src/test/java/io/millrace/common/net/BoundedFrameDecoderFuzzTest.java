@@ -3,8 +3,6 @@ package io.millrace.common.net;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
-import io.millrace.common.net.BoundedFrameDecoder.OversizePolicy;
-import io.millrace.common.net.BoundedFrameDecoder.OversizedFrame;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.nio.ByteBuffer;
@@ -26,7 +24,7 @@ class BoundedFrameDecoderFuzzTest {
         int readBytes = 1 + Byte.toUnsignedInt(input[0]);
         ReceiveMemoryPool pool = new ReceiveMemoryPool(FRAME_BYTES_MAX);
         EmbeddedChannel channel = new EmbeddedChannel(
-                new BoundedFrameDecoder(pool, Duration.ofDays(1), () -> FRAME_BYTES_MAX, OversizePolicy.SKIP));
+                new BoundedFrameDecoder(pool, Duration.ofDays(1), () -> FRAME_BYTES_MAX));
         for (int at = 1; at < input.length && channel.isOpen(); at += readBytes) {
             channel.pipeline()
                     .fireChannelRead(Unpooled.wrappedBuffer(input, at, Math.min(readBytes, input.length - at)));
@@ -41,14 +39,11 @@ class BoundedFrameDecoderFuzzTest {
         List<Object> frames = new ArrayList<>();
         while (stream.remaining() >= Integer.BYTES) {
             int length = stream.getInt();
-            if (length < 0 || length > stream.remaining()) {
+            if (length < 0 || length > Math.min(FRAME_BYTES_MAX, stream.remaining())) {
                 break;
             }
             int at = stream.position();
-            frames.add(
-                    length <= FRAME_BYTES_MAX
-                            ? stream.slice(at, length)
-                            : new OversizedFrame(stream.slice(at, BoundedFrameDecoder.OVERSIZED_PREFIX_BYTES), length));
+            frames.add(stream.slice(at, length));
             stream.position(at + length);
         }
         return frames;

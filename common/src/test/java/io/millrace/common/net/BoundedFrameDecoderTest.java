@@ -2,8 +2,6 @@ package io.millrace.common.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.common.net.BoundedFrameDecoder.OversizePolicy;
-import io.millrace.common.net.BoundedFrameDecoder.OversizedFrame;
 import io.millrace.common.net.FrameRejectedException.Reason;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
@@ -26,15 +24,12 @@ class BoundedFrameDecoderTest {
         final BoundedFrameDecoder decoder;
         final EmbeddedChannel channel;
 
-        Connection(OversizePolicy policy) {
-            decoder = new BoundedFrameDecoder(pool, Duration.ofSeconds(30), () -> FRAME_BYTES_MAX, policy);
+        Connection() {
+            decoder = new BoundedFrameDecoder(pool, Duration.ofSeconds(30), () -> FRAME_BYTES_MAX);
             channel = new EmbeddedChannel(decoder, this);
             channel.freezeTime();
         }
 
-        Connection() {
-            this(OversizePolicy.CLOSE);
-        }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
@@ -126,16 +121,6 @@ class BoundedFrameDecoderTest {
     @Test
     void invalidLengthClosesTheConnection() {
         assertThat(new Connection().start(FRAME_BYTES_MAX + 1, 0).rejections).containsExactly(Reason.INVALID_LENGTH);
-        assertThat(new Connection(OversizePolicy.SKIP).start(-1, 0).rejections).containsExactly(Reason.INVALID_LENGTH);
-    }
-
-    @Test
-    void oversizedFrameCanBeSkipped() {
-        Connection connection = new Connection(OversizePolicy.SKIP).start(5_000, 4_999);
-        assertThat(pool.bytes()).isEqualTo(BoundedFrameDecoder.OVERSIZED_PREFIX_BYTES);
-        connection.more(1);
-        connection.start(3, 3);
-        assertThat(connection.channel.inboundMessages())
-                .containsExactly(new OversizedFrame(ByteBuffer.allocate(16), 5_000), ByteBuffer.allocate(3));
+        assertThat(new Connection().start(-1, 0).rejections).containsExactly(Reason.INVALID_LENGTH);
     }
 }

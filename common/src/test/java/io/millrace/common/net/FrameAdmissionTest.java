@@ -40,7 +40,7 @@ class FrameAdmissionTest {
 
         Client(String holder) {
             var decoder = new BoundedFrameDecoder(
-                    pool, Duration.ofSeconds(30), () -> LARGEST_FRAME_BYTES, BoundedFrameDecoder.OversizePolicy.CLOSE);
+                    pool, Duration.ofSeconds(30), () -> LARGEST_FRAME_BYTES);
             decoder.chargeTo(() -> holder);
             channel = EmbeddedChannel.builder()
                     .ticker(ticker)

@@ -34,7 +34,6 @@ public final class FileSlice implements Closeable {
 
     private final AtomicReference<ReadHandleCache.@Nullable Handle> openHandle = new AtomicReference<>();
 
-    private int sentBytes;
     private int rangeIndex;
     private int sentBytesOfRange;
 
@@ -89,11 +88,6 @@ public final class FileSlice implements Closeable {
         return sizeBytes;
     }
 
-    /** Returns the number of bytes that {@link #sendTo} has sent so far. */
-    public int sentBytes() {
-        return sentBytes;
-    }
-
     public long baseOffset() {
         return baseOffset;
     }
@@ -101,12 +95,6 @@ public final class FileSlice implements Closeable {
     public long nextOffset() {
         return nextOffset;
     }
-
-    /** Sends as many of the remaining bytes as the socket accepts, and returns whether all bytes have been sent. */
-public boolean sendTo(WritableByteChannel socket) throws IOException {
-sendTo(socket, sizeBytes);
-return sentBytes == sizeBytes;
-}
 
 /** Sends as many of the next {@code bytesMax} bytes as the socket accepts, and returns their number. */
 public int sendTo(WritableByteChannel socket, int bytesMax) throws IOException {
@@ -131,13 +119,13 @@ return total;
 
     /**
      * Reads as many of the remaining bytes as fit into the buffer, and counts them as sent. This replaces {@link
-     * #sendTo} if the bytes must be encrypted.
+     * #sendTo} if the bytes must be encrypted or split into small frames.
      *
      * @return the number of bytes read
      */
     public int readInto(ByteBuffer target) throws IOException {
         ReadHandleCache.Handle handle = requireOpen();
-        int sentBefore = sentBytes;
+        int start = target.position();
         while (rangeIndex < ranges.size() && target.hasRemaining()) {
             Range range = ranges.get(rangeIndex);
             int wanted = Math.min(target.remaining(), range.bytes() - sentBytesOfRange);
@@ -148,7 +136,7 @@ return total;
             target.position(target.position() + read);
             advance(read);
         }
-        return sentBytes - sentBefore;
+        return target.position() - start;
     }
 
     private ReadHandleCache.Handle requireOpen() throws ClosedChannelException {
@@ -160,7 +148,6 @@ return total;
     }
 
     private void advance(int bytes) {
-        sentBytes += bytes;
         sentBytesOfRange += bytes;
         if (sentBytesOfRange == ranges.get(rangeIndex).bytes()) {
             rangeIndex++;

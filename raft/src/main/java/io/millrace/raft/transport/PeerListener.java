@@ -93,8 +93,7 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
         BoundedFrameDecoder decoder = new BoundedFrameDecoder(
                 memory,
                 limits.receiveTimeout(),
-                () -> connection.peer() == null ? InboundConnection.HANDSHAKE_BYTES_MAX : limits.frameBytesMax(),
-                BoundedFrameDecoder.OversizePolicy.CLOSE);
+                () -> connection.peer() == null ? InboundConnection.HANDSHAKE_BYTES_MAX : limits.frameBytesMax());
         settings.tls().ifPresent(any -> decoder.creditEarlierFrames());
         settings.tls().ifPresent(tls -> channel.pipeline()
                 .addLast(new PeerTlsHandler(tls, tls.newServerEngine(), channel, tlsHandshakes)));

@@ -3,7 +3,6 @@ package io.millrace.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
-import io.millrace.client.common.Transport;
 import io.millrace.client.consumer.FetchOptions;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
@@ -38,19 +37,17 @@ class OverloadTest {
                 ProcessCluster.secure(directory, 1, id -> "millrace.client.receive-memory = 6 MiB")) {
             cluster.start(1, "-Xmx1g");
             cluster.awaitReady(1);
-            for (Transport transport : List.of(Transport.NATIVE, Transport.GRPC)) {
-                writeAtOnce(cluster, transport);
+                writeAtOnce(cluster);
                 assertNothingWasShed(cluster);
-            }
         }
     }
 
-    private static void writeAtOnce(ProcessCluster cluster, Transport transport) throws Exception {
-        String topic = transport.name();
+    private static void writeAtOnce(ProcessCluster cluster) throws Exception {
+        String topic = "large";
         List<MillraceClient> clients = new ArrayList<>();
         try {
             while (clients.size() < PRODUCERS) {
-                clients.add(cluster.clientBuilder().transport(transport).build());
+                clients.add(cluster.clientBuilder().build());
             }
             clients.get(0).admin().createTopic(topic, 1, 1);
             List<Producer> producers =
@@ -85,9 +82,8 @@ class OverloadTest {
                 }
             }
             fetchWithKafkaConsumers(cluster);
-            for (Transport transport : List.of(Transport.NATIVE, Transport.GRPC)) {
                 try (MillraceClient client =
-                        cluster.clientBuilder().transport(transport).build()) {
+                        cluster.clientBuilder().build()) {
                     var counts = IntStream.range(0, CONSUMERS)
                             .mapToObj(i -> client.reader("large", i % PARTITIONS)
                                     .fetch(0, FetchOptions.DEFAULT.withBytesMax(16 << 10))
@@ -95,7 +91,6 @@ class OverloadTest {
                             .toList();
                     assertThat(counts).allMatch(count -> count.join() == 1);
                 }
-            }
             assertNothingWasShed(cluster);
             Await.until("the response memory is released", () -> metrics(cluster)
                     .contains("millrace_response_buffer_bytes 0.0"));

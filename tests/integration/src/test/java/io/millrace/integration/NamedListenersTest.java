@@ -13,7 +13,6 @@ import io.millrace.client.common.Credentials;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.TlsSettings;
-import io.millrace.client.common.Transport;
 import io.millrace.client.serialization.Serdes;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.SettingsLoader;
@@ -75,7 +74,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Three secure brokers with a listener for each security protocol. Broker 3 lacks the listener "partial". */
@@ -163,9 +161,8 @@ class NamedListenersTest {
         }
     }
 
-    @ParameterizedTest
-    @EnumSource(value = Transport.class, names = "AUTO", mode = EnumSource.Mode.EXCLUDE)
-    void eachListenerAcceptsOnlyItsKindOfCredentials(Transport transport) {
+    @Test
+    void eachListenerAcceptsOnlyItsKindOfCredentials() {
         Map<String, MillraceClient.Builder> accepted = Map.of(
                 "open",
                 client("open"),
@@ -178,7 +175,7 @@ class NamedListenersTest {
                 "tls",
                 client("tls").tls(certificate).credentials(ADMIN));
         accepted.forEach((listener, builder) -> {
-            try (var client = builder.transport(transport).build();
+            try (var client = builder.build();
                     var producer = client.newProducer(Serdes.string(), Serdes.string())) {
                 IntStream.range(0, 12)
                         .mapToObj(key -> producer.send("public", "key" + key, "value"))
@@ -195,7 +192,7 @@ class NamedListenersTest {
                 client("mutual").tls(TlsSettings.trusting(security.caFile())),
                 client("mutual").tls(certificate).credentials(ADMIN),
                 client("tls").tls(certificate))) {
-            try (var client = builder.transport(transport).build()) {
+            try (var client = builder.build()) {
                 assertFails(client.security()::identity, ErrorCode.NOT_AUTHENTICATED);
             }
         }

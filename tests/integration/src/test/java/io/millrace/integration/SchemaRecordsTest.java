@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.NewTopic;
 import io.millrace.client.admin.schema.SchemaSource;
-import io.millrace.client.common.Transport;
 import io.millrace.client.consumer.FetchOptions;
 import io.millrace.client.consumer.FetchedRecords;
 import io.millrace.client.producer.Producer;
@@ -44,8 +43,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 
 /** Schema validation and filters on real brokers. All topics are on broker 1. */
 @Tag("slow")
@@ -71,17 +68,15 @@ class SchemaRecordsTest {
         cluster.close();
     }
 
-    @ParameterizedTest
-    @EnumSource(names = {"NATIVE", "GRPC"})
-    void settingsDecideWhichRecordsPass(Transport transport) {
-        String topic = transport.name();
+    @Test
+    void settingsDecideWhichRecordsPass() {
+        String topic = "settings";
         int id = create(topic, PAYLOAD);
         int foreign = register("", "foreign");
         int deleted = register("deleted", topic);
         client.schemas().delete(topic + "-value", 2, false);
         Bytes truncated = Bytes.wrap(WireFormat.frame(id, new byte[0]));
-        try (MillraceClient own = cluster.clientBuilder().transport(transport).build();
-                Producer producer = own.newProducer()) {
+        try (Producer producer = client.newProducer()) {
             producer.sendSync(ProducerRecord.of(topic, TEXT, amount(id, 1)));
             Map.of(
                             TEXT,
@@ -116,10 +111,9 @@ class SchemaRecordsTest {
         }
     }
 
-    @ParameterizedTest
-    @EnumSource(names = {"NATIVE", "GRPC"})
-    void guidInAHeaderIsValidatedAndFiltered(Transport transport) {
-        String topic = "guid" + transport;
+    @Test
+    void guidInAHeaderIsValidatedAndFiltered() {
+        String topic = "guid";
         int id = create(topic, Map.of("value.schema.validation", "payload", "key.schema.validation", "id"));
         int keyId = client.schemas()
                 .register(topic + "-key", new SchemaSource(SchemaSource.Type.AVRO, "\"bytes\"", List.of()))
@@ -128,8 +122,7 @@ class SchemaRecordsTest {
         Header value = SchemaHeaders.of(cluster.bootstrap(), "value", id, "");
         Header foreign = SchemaHeaders.of(cluster.bootstrap(), "value", keyId, "");
         Bytes twenty = Bytes.wrap(new byte[] {40});
-        try (MillraceClient own = cluster.clientBuilder().transport(transport).build();
-                Producer producer = own.newProducer()) {
+        try (Producer producer = client.newProducer()) {
             BiConsumer<Bytes, List<Header>> send = (data, headers) ->
                     producer.sendSync(SchemaHeaders.add(ProducerRecord.of(topic, TEXT, data), headers));
             send.accept(Bytes.wrap(new byte[] {2}), List.of(key, value));

@@ -20,7 +20,6 @@ import io.millrace.client.common.Credentials;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.TlsSettings;
-import io.millrace.client.common.Transport;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.GroupSettings;
@@ -64,10 +63,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 
-/** The Java client against a secure broker, over both transports. */
+/** The Java client against a secure broker. */
 @Tag("slow")
 @Timeout(180)
 class SecureClientTest {
@@ -132,41 +129,38 @@ class SecureClientTest {
         assertThat(errorOf(() -> security.deleteUser(name))).isEqualTo(ErrorCode.UNKNOWN_USER);
     }
 
-    @ParameterizedTest
-    @EnumSource(Transport.class)
-    void rejectedConnectionsFailWithoutRetries(Transport transport) throws IOException {
+    @Test
+    void rejectedConnectionsFailWithoutRetries() throws IOException {
         TlsSettings foreign = cluster.issueCertificate(name);
         Instant now = Instant.now();
         CertificateAuthority.create("Other CA", Duration.ofDays(1))
                 .issueClient(name, now.minusSeconds(60), now.plusSeconds(600))
                 .write(requireNonNull(foreign.certificateFile()), requireNonNull(foreign.keyFile()));
 
-        assertThat(fetchFailure(builder(transport).tls(foreign)).metadata())
+        assertThat(fetchFailure(builder().tls(foreign)).metadata())
                 .containsEntry("problem", "client_certificate_rejected");
-        assertThat(fetchFailure(builder(transport).tls(TlsSettings.systemTrust()))
+        assertThat(fetchFailure(builder().tls(TlsSettings.systemTrust()))
                         .metadata())
                 .containsEntry("problem", "untrusted_certificate");
         assertThat(fetchFailure(MillraceClient.builder()
-                                .bootstrap(cluster.bootstrap())
-                                .transport(transport))
+                                .bootstrap(cluster.bootstrap()))
                         .metadata())
                 .containsEntry("problem", "tls_required");
-        assertThat(fetchFailure(builder(transport)).errorCode()).isEqualTo(ErrorCode.NOT_AUTHENTICATED);
-        assertThat(fetchFailure(builder(transport).credentials(Credentials.token(() -> "not.a.token")))
+        assertThat(fetchFailure(builder()).errorCode()).isEqualTo(ErrorCode.NOT_AUTHENTICATED);
+        assertThat(fetchFailure(builder().credentials(Credentials.token(() -> "not.a.token")))
                         .errorCode())
                 .isEqualTo(ErrorCode.NOT_AUTHENTICATED);
     }
 
-    @ParameterizedTest
-    @EnumSource(names = {"GRPC", "NATIVE"})
-    void producerAndConsumerReportADenialAndRecover(Transport transport) {
+    @Test
+    void producerAndConsumerReportADenialAndRecover() {
         String other = name + "-other";
         admin.admin().createTopic(name, 1, 1);
         admin.admin().createTopic(other, 1, 1);
         admin.security().createUser(name, PASSWORD);
         grant(Operation.WRITE, Resource.topic(other));
         grant(Operation.DESCRIBE, Resource.topic(name));
-        try (MillraceClient client = builder(transport)
+        try (MillraceClient client = builder()
                         .credentials(Credentials.password(name, PASSWORD))
                         .build();
                 Producer producer = client.newProducer();
@@ -190,52 +184,49 @@ class SecureClientTest {
         }
     }
 
-    @ParameterizedTest
-    @EnumSource(names = {"GRPC", "NATIVE"})
-    void producerAndGroupConsumerRunThroughTokenExpiry(Transport transport) {
+    @Test
+    void producerAndGroupConsumerRunThroughTokenExpiry() {
         createTopicWithAllRights();
         Set<String> threads = ConcurrentHashMap.newKeySet();
         Credentials tokens = Credentials.token(() -> {
             threads.add(Thread.currentThread().getName());
             return token(Instant.now().plusSeconds(3));
         });
-        try (MillraceClient client = builder(transport).credentials(tokens).build()) {
+        try (MillraceClient client = builder().credentials(tokens).build()) {
             assertNothingIsLostOrDuplicated(
-                    client, transport, () -> Instant.now().plusMillis(3200));
+                    client, () -> Instant.now().plusMillis(3200));
         }
         assertThat(threads).isNotEmpty().allMatch(thread -> thread.matches("millrace-client-\\d+"));
     }
 
-    @ParameterizedTest
-    @EnumSource(names = {"GRPC", "NATIVE"})
-    void producerAndGroupConsumerRunThroughCertificateExpiry(Transport transport) throws IOException {
+    @Test
+    void producerAndGroupConsumerRunThroughCertificateExpiry() throws IOException {
         createTopicWithAllRights();
         admin.admin().createTopic(name + "-first", 1, 1);
         grant(Operation.ALL, Resource.topic(name + "-first"));
         TlsSettings tls = cluster.issueCertificate(name);
         Instant expiry = Instant.now().plusSeconds(4);
         issue(tls, expiry);
-        try (MillraceClient client = builder(transport).tls(tls).build()) {
-            // Open all three connections first, so that the test does not depend on the time that a join takes.
+        try (MillraceClient client = builder().tls(tls).build()) {
+            // Open both streams first, so that the test does not depend on the time that a join takes.
             try (Producer producer = client.newProducer()) {
                 producer.sendSync(record(name + "-first", 0));
             }
             client.reader(name + "-first", 0).fetch(0).join();
             issue(tls, expiry.plusSeconds(600));
-            assertNothingIsLostOrDuplicated(client, transport, () -> expiry);
+            assertNothingIsLostOrDuplicated(client, () -> expiry);
         }
     }
 
-    @ParameterizedTest
-    @EnumSource(names = {"GRPC", "NATIVE"})
-    void throttledRequestsSucceedAndReportTheirDelay(Transport transport) {
+    @Test
+    void throttledRequestsSucceedAndReportTheirDelay() {
         createTopicWithAllRights();
         OptionalLong rate = OptionalLong.of(1_000_000);
         admin.security().alterQuota(Principal.user(name), new Quota(rate, rate, OptionalInt.empty()));
         byte[] value = new byte[400_000];
         new Random(1).nextBytes(value);
         try (MillraceClient client =
-                        builder(transport).tls(cluster.issueCertificate(name)).build();
+                        builder().tls(cluster.issueCertificate(name)).build();
                 Producer producer = client.newProducer();
                 Consumer consumer = client.newConsumer(EARLIEST)) {
             long sent = 0;
@@ -255,7 +246,7 @@ class SecureClientTest {
     }
 
     /** Once the streams are open, {@code expiry} returns the time by which their credentials will have expired. */
-    private void assertNothingIsLostOrDuplicated(MillraceClient client, Transport transport, Supplier<Instant> expiry) {
+    private void assertNothingIsLostOrDuplicated(MillraceClient client, Supplier<Instant> expiry) {
         List<CompletableFuture<RecordMetadata>> sent = new ArrayList<>();
         List<Integer> received = new ArrayList<>();
         try (Producer producer = client.newProducer();
@@ -279,10 +270,6 @@ class SecureClientTest {
                 poll.run();
             }
             consumer.commitSync();
-            // The broker may end an idle gRPC stream first. Then no batch needs a retry.
-            if (transport == Transport.NATIVE) {
-                assertThat(producer.stats().batchesRetried()).isPositive();
-            }
         }
         assertThat(received).isEqualTo(IntStream.range(0, sent.size()).boxed().toList());
         assertThat(admin.reader(name, 0).offsets().join().latest()).isEqualTo(sent.size());
@@ -324,8 +311,8 @@ class SecureClientTest {
     }
 
     /** The timeout exceeds the test's, so a request that is retried until it times out fails the test. */
-    private static MillraceClient.Builder builder(Transport transport) {
-        return cluster.clientBuilder().transport(transport).timeout(Duration.ofMinutes(10));
+    private static MillraceClient.Builder builder() {
+        return cluster.clientBuilder().timeout(Duration.ofMinutes(10));
     }
 
     private MillraceException fetchFailure(MillraceClient.Builder builder) {

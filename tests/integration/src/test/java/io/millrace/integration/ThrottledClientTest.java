@@ -3,7 +3,6 @@ package io.millrace.integration;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
-import io.millrace.client.common.Transport;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
@@ -31,15 +30,14 @@ class ThrottledClientTest {
     private static final int RECORDS = 160;
     private static final int RECORD_BYTES = 1_000;
 
-    /** Three connections: one for unary gRPC calls, one for the produce stream and one for the fetch stream. */
-    private static final Quota QUOTA = new Quota(OptionalLong.of(80_000), OptionalLong.of(80_000), OptionalInt.of(3));
+    /** All calls and streams of a client share one connection. */
+    private static final Quota QUOTA = new Quota(OptionalLong.of(80_000), OptionalLong.of(80_000), OptionalInt.of(1));
 
     @Test
     void producerAndConsumerGetEverythingThroughInOrderAndSeeTheThrottleTime() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start();
                 MillraceClient client = MillraceClient.builder()
                         .bootstrap(cluster.bootstrap())
-                        .transport(Transport.NATIVE)
                         .build()) {
             client.security().alterQuota(Principal.ANONYMOUS, QUOTA);
 

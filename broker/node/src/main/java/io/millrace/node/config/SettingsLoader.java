@@ -50,9 +50,9 @@ public final class SettingsLoader {
     /** Settings of earlier versions, with the action that the operator must take. */
     private static final Map<String, String> REMOVED = Map.of(
             "millrace.client.native-port",
-            "the native protocol now uses millrace.client.port; delete the setting and close the old port",
+            "every client now uses millrace.client.port; delete the setting and close the old port",
             "millrace.client.advertised-native-port",
-            "the native protocol now uses millrace.client.advertised-port; delete the setting and its port mapping");
+            "every client now uses millrace.client.advertised-port; delete the setting and its port mapping");
 
     private final List<String> problems = new ArrayList<>();
     private final Config reference = BuiltInDefaults.forActorSystem();

@@ -93,7 +93,6 @@ public final class FetchApi {
     private final RequestTimeouts timeouts;
     private final ExceptionMapper exceptionMapper;
     private final int bytesMax;
-    private final ResponseMemoryPool responseMemory;
     private final ReadableEnds ends;
     private final ReadFilters filters;
     private final Capacity subscriptions =
@@ -116,7 +115,6 @@ public final class FetchApi {
             RequestTimeouts timeouts,
             ExceptionMapper exceptionMapper,
             int bytesMax,
-            ResponseMemoryPool responseMemory,
             SchemaResolver schemas,
             Executor executor) {
         this.access = access;
@@ -128,27 +126,9 @@ public final class FetchApi {
         this.timeouts = timeouts;
         this.exceptionMapper = exceptionMapper;
         this.bytesMax = bytesMax;
-        this.responseMemory = responseMemory;
         this.ends = new ReadableEnds(gateway);
         this.filters = new ReadFilters(schemas);
         this.executor = executor;
-    }
-
-    /**
-     * Starts a sequence of reads, such as a stream or a connection. The caller must close the context.
-     *
-     * @param zeroCopy whether batches may stay in files until they are sent; see {@link OutboundResponse#files}
-     */
-    public ReadContext open(RequestContext caller, boolean zeroCopy) {
-        return new ReadContext(
-                caller,
-                gateway.as(access.owner(caller), caller.listener()),
-                ends,
-                localLeaders,
-                quota,
-                responseMemory.open(caller),
-                zeroCopy,
-                executor);
     }
 
     /** Starts a sequence of reads whose responses are charged to an account that the listener has opened. */

@@ -104,7 +104,7 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
         access.requireWritable(caller, records.getTopic());
     }
 
-    /** A native connection has no headers, so the copier of a standby names its version of the role in the request. */
+    /** The copier of a standby may name its version of the role in the request, instead of in a header. */
     private RequestContext caller() {
         return records.getPreserveOffsets() && records.getRoleVersion() != 0
                 ? context.caller().withRoleVersion(records.getRoleVersion())

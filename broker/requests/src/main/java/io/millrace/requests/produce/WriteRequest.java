@@ -5,7 +5,7 @@ import java.util.concurrent.atomic.AtomicLong;
 /** One request of a client, and what its writes share. Only a Kafka request writes to several partitions. */
 public final class WriteRequest {
     enum Protocol {
-        /** The native protocol or gRPC. A write follows its partition's leader to any broker. */
+        /** Millrace's own API. A write follows its partition's leader to any broker. */
         MILLRACE,
         /** The client finds the leader itself. Size limits apply to batches, and the request's work is limited. */
         KAFKA

@@ -6,7 +6,7 @@ import io.millrace.requests.health.Readiness;
 import java.util.List;
 import java.util.Optional;
 
-/** The check of the cluster id that a client expects, in a gRPC header or a native handshake. */
+/** The check of the cluster id that a client expects, in a gRPC header. */
 public final class ClusterIdCheck {
     /** The client's value is repeated in the error, which must fit into gRPC trailers. */
     private static final int ID_LENGTH_MAX = 64;

@@ -13,8 +13,7 @@ import java.util.OptionalLong;
  *     {@link RequestTimeouts} applies the broker's default and limit
  * @param clientId the unescaped id from a Kafka request's header, or empty; the client chooses it freely
  * @param roleVersion the version of the cluster's role that a standby's copier claims to hold, or 0
- * @param grpcClientId the id from a gRPC call's header, or empty. It only describes members. It selects no quota,
- *     because the same client's native connections do not have it.
+ * @param grpcClientId the id from a gRPC call's header, or empty. It only describes members. It selects no quota.
  */
 public record RequestContext(
         Session session,

@@ -107,7 +107,6 @@ class PartitionSubscriptionTest {
                             .clientListener()),
             new ExceptionMapper(reason -> {}),
             1_000_000,
-            memory,
             new FakeSchemaSource().newResolver(),
             Runnable::run);
 
@@ -177,7 +176,7 @@ class PartitionSubscriptionTest {
                 .setReadFrom(ReadFrom.ANY_REPLICA)
                 .setFormat(FetchRequest.Format.RECORD_BATCHES);
         List.of(partitions).forEach(request::addPartitions);
-        return fetchApi.subscribe(request.build(), fetchApi.open(RequestContext.anonymous(ConnectionId.UNKNOWN), false))
+        return fetchApi.subscribe(request.build(), fetchApi.open(RequestContext.anonymous(ConnectionId.UNKNOWN), memory.open("test")))
                 .runWith(TestSink.create(KIT.system().classicSystem()), KIT.system());
     }
 
@@ -227,7 +226,7 @@ class PartitionSubscriptionTest {
                 .addPartitions(partition(0))
                 .setFilter(filter)
                 .build();
-        return fetchApi.subscribe(request, fetchApi.open(RequestContext.anonymous(ConnectionId.UNKNOWN), false))
+        return fetchApi.subscribe(request, fetchApi.open(RequestContext.anonymous(ConnectionId.UNKNOWN), memory.open("test")))
                 .filterNot(response -> response.getFetched().hasError() && !response.getEnded())
                 .take(2)
                 .runWith(Sink.seq(), KIT.system())
@@ -251,7 +250,7 @@ class PartitionSubscriptionTest {
                 .setMaxWaitMillis(60_000)
                 .build();
         FetchedPartition fetched = fetchApi.fetch(
-                        request, fetchApi.open(RequestContext.anonymous(ConnectionId.UNKNOWN), false))
+                        request, fetchApi.open(RequestContext.anonymous(ConnectionId.UNKNOWN), memory.open("test")))
                 .toCompletableFuture()
                 .get(30, TimeUnit.SECONDS)
                 .getPartitions(0);

@@ -45,7 +45,8 @@ import picocli.CommandLine.Parameters;
         },
         footer = {
             "",
-            "Systems: millrace (native protocol), millrace-unflushed (flush.policy=os), millrace-grpc,"
+            "Systems: millrace (the Java client), millrace-unflushed (flush.policy=os),"
++ " millrace-generated (a generated Akka gRPC client),"
                     + " millrace-kafka (Kafka's client), millrace-secure (TLS, password, ACLs),"
                     + " millrace-baseline and millrace-baseline-kafka (the brokers of --baseline; only if named),"
                     + " kafka (default flush), kafka-flushed (flush.messages=1), nats (if nats-server is installed),"

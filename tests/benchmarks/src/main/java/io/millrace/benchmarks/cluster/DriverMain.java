@@ -2,7 +2,6 @@ package io.millrace.benchmarks.cluster;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.benchmarks.servers.BenchUser;
-import io.millrace.client.common.Transport;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
@@ -47,12 +46,11 @@ final class DriverMain {
 
     private static LoadClient client(SystemUnderTest system, String bootstrap, Path serverDirectory) throws Exception {
         return switch (system) {
-            case MILLRACE, MILLRACE_BASELINE -> new MillraceLoadClient(bootstrap, Transport.NATIVE, true);
-            case MILLRACE_UNFLUSHED -> new MillraceLoadClient(bootstrap, Transport.NATIVE, false);
-            case MILLRACE_GRPC -> new MillraceLoadClient(bootstrap, Transport.GRPC, true);
+            case MILLRACE, MILLRACE_BASELINE -> new MillraceLoadClient(bootstrap, true);
+            case MILLRACE_UNFLUSHED -> new MillraceLoadClient(bootstrap, false);
             case MILLRACE_GENERATED -> new GeneratedLoadClient(bootstrap);
 case MILLRACE_SECURE ->
-                new MillraceLoadClient(new BenchUser(serverDirectory).client(bootstrap), Transport.NATIVE, true);
+                new MillraceLoadClient(new BenchUser(serverDirectory).client(bootstrap), true);
             case KAFKA, MILLRACE_KAFKA, MILLRACE_BASELINE_KAFKA -> new KafkaLoadClient(bootstrap, false);
             case KAFKA_FLUSHED -> new KafkaLoadClient(bootstrap, true);
             case NATS, NATS_FLUSHED -> new NatsLoadClient(bootstrap);

@@ -6,9 +6,7 @@ import java.util.function.IntConsumer;
 import java.util.List;
 import io.millrace.cli.load.LoadGenerator;
 import java.util.Queue;
-import io.millrace.connectors.contract.Receiver;
 import java.util.concurrent.TimeUnit;
-import io.millrace.client.common.Transport;
 import akka.actor.ActorSystem;
 import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
@@ -38,7 +36,7 @@ final class GeneratedLoadClient extends MillraceLoadClient {
     private final MessageServiceClient messages;
 
     GeneratedLoadClient(String bootstrap) {
-        super(bootstrap, Transport.GRPC, true);
+        super(bootstrap, true);
         messages = MessageServiceClient.create(MillraceGrpc.settings(bootstrap, system), system);
     }
 

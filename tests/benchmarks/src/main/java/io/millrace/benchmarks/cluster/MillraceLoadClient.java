@@ -2,7 +2,6 @@ package io.millrace.benchmarks.cluster;
 
 import io.millrace.cli.load.LoadGenerator;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.common.Transport;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.producer.Producer;
@@ -30,16 +29,15 @@ public class MillraceLoadClient implements LoadClient {
     /**
      * Creates a client.
      *
-     * @param transport not {@code AUTO}, whose fallback would change what is measured
      * @param flushed whether records are flushed to disk before they are acknowledged
      */
-    public MillraceLoadClient(String bootstrap, Transport transport, boolean flushed) {
-        this(MillraceClient.builder().bootstrap(bootstrap), transport, flushed);
+    public MillraceLoadClient(String bootstrap, boolean flushed) {
+        this(MillraceClient.builder().bootstrap(bootstrap), flushed);
     }
 
-    MillraceLoadClient(MillraceClient.Builder builder, Transport transport, boolean flushed) {
+    MillraceLoadClient(MillraceClient.Builder builder, boolean flushed) {
         topicSettings = flushed ? Map.of() : Map.of("flush.policy", "os");
-        client = builder.transport(transport).timeout(Duration.ofSeconds(60)).build();
+        client = builder.timeout(Duration.ofSeconds(60)).build();
     }
 
     public MillraceClient client() {

@@ -5,12 +5,11 @@ public enum SystemUnderTest {
     MILLRACE(
             "millrace",
             ClusterKind.MILLRACE,
-            "native protocol, quickstart settings; fsync on a majority before it acknowledges"),
+            "Java client over gRPC, quickstart settings; fsync on a majority before it acknowledges"),
     MILLRACE_UNFLUSHED(
             "millrace-unflushed",
             ClusterKind.MILLRACE,
             "the same with flush.policy=os: flushing is left to the operating system"),
-    MILLRACE_GRPC("millrace-grpc", ClusterKind.MILLRACE, "the same brokers and fsync as millrace, over gRPC"),
     MILLRACE_GENERATED("millrace-generated", ClusterKind.MILLRACE, "the same brokers and fsync as millrace, with a generated Akka gRPC client and plain records"),
 MILLRACE_KAFKA(
             "millrace-kafka",

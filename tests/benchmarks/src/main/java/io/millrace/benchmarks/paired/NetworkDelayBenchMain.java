@@ -5,7 +5,6 @@ import io.millrace.benchmarks.cluster.MillraceLoadClient;
 import io.millrace.benchmarks.servers.MillraceCluster;
 import io.millrace.benchmarks.servers.ServerCluster;
 import io.millrace.cli.load.LoadGenerator;
-import io.millrace.client.common.Transport;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -55,7 +54,7 @@ final class NetworkDelayBenchMain extends PairedBench {
                 "-Dmillrace.cleanup-interval=1s -Dmillrace.leader-balance.enabled=off -Dmillrace.cluster.host="
                         + PROXY_HOST + " -Dmillrace.cluster.bind-host=127.0.0.1",
                 newDirectory());
-        MillraceLoadClient load = closeLater(new MillraceLoadClient(cluster.bootstrap(), Transport.NATIVE, true));
+        MillraceLoadClient load = closeLater(new MillraceLoadClient(cluster.bootstrap(), true));
         for (Workload workload : WORKLOADS) {
             var settings = Map.of("retention.bytes", Integer.toString(64 << 20));
             load.client().admin().createTopic(workload.name(), workload.partitions(), ServerCluster.COUNT, settings);

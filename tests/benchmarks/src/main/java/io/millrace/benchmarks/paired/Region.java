@@ -4,7 +4,6 @@ import io.millrace.benchmarks.cluster.MillraceLoadClient;
 import io.millrace.benchmarks.servers.ProcessGroup;
 import io.millrace.benchmarks.servers.ServerCluster;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.common.Transport;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -40,7 +39,7 @@ final class Region implements AutoCloseable {
         this.host = host;
         this.basePort = basePort;
         this.logs = Files.createDirectories(logs.resolve(host));
-        this.load = new MillraceLoadClient(addresses(Port.CLIENT), Transport.NATIVE, true);
+        this.load = new MillraceLoadClient(addresses(Port.CLIENT), true);
     }
 
     /** Starts the brokers without waiting for them. */

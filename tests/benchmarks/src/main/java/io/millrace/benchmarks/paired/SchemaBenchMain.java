@@ -9,7 +9,6 @@ import io.millrace.benchmarks.servers.MillraceCluster;
 import io.millrace.benchmarks.servers.ServerCluster;
 import io.millrace.cli.load.LoadGenerator;
 import io.millrace.client.admin.schema.SchemaSource;
-import io.millrace.client.common.Transport;
 import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.protocol.v1.SchemaDefinition;
 import io.millrace.schema.Schemas;
@@ -53,7 +52,7 @@ final class SchemaBenchMain extends PairedBench {
     void measure() throws Exception {
         MillraceCluster cluster =
                 startCluster("-Dmillrace.cleanup-interval=1s -Dmillrace.leader-balance.enabled=off", newDirectory());
-        MillraceLoadClient load = closeLater(new MillraceLoadClient(cluster.bootstrap(), Transport.NATIVE, true));
+        MillraceLoadClient load = closeLater(new MillraceLoadClient(cluster.bootstrap(), true));
         int id = 0;
         for (String level : List.of("none", "id", "payload")) {
             var settings = Map.of("value.schema.validation", level, "retention.bytes", Integer.toString(64 << 20));

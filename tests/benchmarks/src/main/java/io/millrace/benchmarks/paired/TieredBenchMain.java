@@ -7,7 +7,6 @@ import io.millrace.benchmarks.servers.MillraceCluster;
 import io.millrace.benchmarks.servers.ProcessGroup;
 import io.millrace.benchmarks.servers.SeaweedStore;
 import io.millrace.benchmarks.servers.ServerCluster;
-import io.millrace.client.common.Transport;
 import io.millrace.objectstore.ObjectStores;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -102,7 +101,7 @@ final class TieredBenchMain extends PairedBench {
         return closeLater(new TieredScenarios(
                 cluster,
                 directory,
-                closeLater(new MillraceLoadClient(cluster.bootstrap(), Transport.NATIVE, true)),
+                closeLater(new MillraceLoadClient(cluster.bootstrap(), true)),
                 closeLater(ObjectStores.open(url)),
                 Duration.ofSeconds(seconds)));
     }

@@ -404,12 +404,14 @@ class AttackTest {
         cluster.assertNewClientsAreServed();
     }
 
-    // Native protocol
+    // Length prefixes
 
     @Test
-    void nativeLengthPrefixesWithoutABodyTakeNoMemory() throws IOException {
+    void lengthPrefixesWithoutABodyTakeNoMemory() throws IOException {
         for (int i = 0; i < 78; i++) {
-            assertThat(attacker.nativeProducer(VICTIM).writeLength(2_000_000)).isTrue();
+            assertThat(attacker.client(VICTIM).writeLength(2_000_000)).isTrue();
+GrpcConnection grpc = attacker.grpc(VICTIM);
+grpc.send(grpc.start(GET_METADATA), ByteBuffer.allocate(5).putInt(1, 2_000_000).array());
         }
 
         cluster.assertProducersAreServed();
@@ -419,10 +421,10 @@ class AttackTest {
     }
 
     @Test
-    void nativeFramesThatMissTheirLastByteAreEvicted() throws IOException {
+    void kafkaFramesThatMissTheirLastByteAreEvicted() throws IOException {
         List<RawConnection> connections = new ArrayList<>();
         for (int i = 0; i < 78; i++) {
-            RawConnection connection = attacker.nativeProducer(VICTIM);
+            RawConnection connection = attacker.client(VICTIM);
             connection.writeLength(2_000_000);
             connection.write(new byte[1_999_999]);
             connections.add(connection);
@@ -543,8 +545,8 @@ class AttackTest {
         GrpcConnection grpc = attacker.grpc(IMPATIENT);
         Call message = grpc.start(GET_METADATA);
         grpc.send(message, Arrays.copyOf(GrpcConnection.message(new byte[100]), 50));
-        RawConnection nativeFrame = attacker.nativeProducer(IMPATIENT);
-        nativeFrame.writeLength(100);
+        RawConnection kafkaFrame = attacker.client(IMPATIENT);
+        kafkaFrame.writeLength(100);
         RawConnection peerFrame = attacker.replication(IMPATIENT);
         peerFrame.writeLength(100);
 
@@ -553,7 +555,7 @@ class AttackTest {
         silent.awaitClosed();
         headers.awaitClosed();
         grpc.await(message::hasEnded);
-        nativeFrame.awaitClosed();
+        kafkaFrame.awaitClosed();
         peerFrame.awaitClosed();
     }
 

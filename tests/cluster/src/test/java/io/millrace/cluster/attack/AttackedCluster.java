@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
-import io.millrace.client.common.Transport;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.cluster.ProcessCluster;
@@ -19,7 +18,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Two broker processes with a 512 MiB heap, and honest producers on both transports.
+ * Two broker processes with a 512 MiB heap, and an honest producer.
  *
  * <p>The timeouts of {@link #VICTIM} never expire during a test, so they cannot end an attack that the broker would
  * otherwise not survive. {@link #IMPATIENT} has short timeouts, for the tests of the timeouts themselves.
@@ -67,11 +66,9 @@ final class AttackedCluster implements AutoCloseable {
 
     void start() throws IOException {
         startBrokers();
-        for (Transport transport : List.of(Transport.GRPC, Transport.NATIVE)) {
-            MillraceClient client = newClient(transport);
+            MillraceClient client = newClient();
             clients.add(client);
             producers.add(client.newProducer());
-        }
         admin().createTopic(LOCAL, 2, 1);
         admin().createTopic(REPLICATED, 1, 2);
         admin().createTopic(EMPTY, 1, 2);
@@ -95,10 +92,9 @@ final class AttackedCluster implements AutoCloseable {
         startBrokers();
     }
 
-    private MillraceClient newClient(Transport transport) {
+    private MillraceClient newClient() {
         return MillraceClient.builder()
                 .bootstrap(processes.addresses().get(VICTIM - 1))
-                .transport(transport)
                 .build();
     }
 
@@ -110,19 +106,17 @@ final class AttackedCluster implements AutoCloseable {
         return clients.get(0).admin();
     }
 
-    /** Writes a record to every partition over each transport, on the connections that are already open. */
+    /** Writes a record to every partition, on the connections that are already open. */
     void assertProducersAreServed() {
         producers.forEach(AttackedCluster::produceToAllPartitions);
     }
 
-    /** Writes a record to every partition over each transport, on new connections. */
+    /** Writes a record to every partition, on new connections. */
     void assertNewClientsAreServed() {
-        for (Transport transport : List.of(Transport.GRPC, Transport.NATIVE)) {
-            try (MillraceClient client = newClient(transport);
+            try (MillraceClient client = newClient();
                     Producer producer = client.newProducer()) {
                 produceToAllPartitions(producer);
             }
-        }
     }
 
     /** The value is too large for one socket read, so that the broker needs receive memory for it. */

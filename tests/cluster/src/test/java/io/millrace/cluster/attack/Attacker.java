@@ -5,8 +5,6 @@ import static io.millrace.cluster.attack.AttackedCluster.VICTIM;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.protocol.v1.NativeHandshakeRequest;
-import io.millrace.protocol.v1.NativeHandshakeResponse;
 import java.io.ByteArrayOutputStream;
 import java.io.Closeable;
 import java.io.DataOutputStream;
@@ -57,22 +55,6 @@ final class Attacker implements Closeable {
 
     GrpcConnection grpc(int broker) throws IOException {
         return new GrpcConnection(client(broker));
-    }
-
-    /** Opens a native connection for produce requests. */
-    RawConnection nativeProducer(int broker) throws IOException {
-        byte[] magic = "MLRC".getBytes(US_ASCII);
-        RawConnection connection = client(broker);
-        connection.write(magic);
-        connection.writeFrame(NativeHandshakeRequest.newBuilder()
-                .setVersion(1)
-                .setMethod("ProduceStream")
-                .build()
-                .toByteArray());
-        assertThat(connection.read(magic.length)).isEqualTo(magic);
-        assertThat(NativeHandshakeResponse.parseFrom(connection.readFrame()).hasError())
-                .isFalse();
-        return connection;
     }
 
     String clusterId() {

@@ -95,8 +95,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
         this.decoder = new BoundedFrameDecoder(
                 connection.receiveMemory(),
                 connection.receiveTimeout(),
-                this::frameBytesMax,
-                BoundedFrameDecoder.OversizePolicy.CLOSE);
+                this::frameBytesMax);
         decoder.chargeTo(connection::memoryHolder);
         this.responses = new FrameWriter(channel, connection, this::onResponsesWritten);
         this.batches = new BatchWindow(this::shrinkReceiveBuffer);

@@ -330,7 +330,7 @@ final class KafkaDispatcher {
         slot.complete(
                 response == null
                         ? ResponseFrame.omitted(onRelease)
-                        : ResponseFrame.of(response.parts(), null, onRelease));
+                        : ResponseFrame.of(response.parts(), onRelease));
     }
 
     /** Returns false if the connection is closed or was evicted. */

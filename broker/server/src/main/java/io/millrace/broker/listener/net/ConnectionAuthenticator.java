@@ -115,7 +115,7 @@ public final class ConnectionAuthenticator {
     }
 
     /**
-     * Assigns the open connection to a session. Every gRPC and native connection passes through here, also without
+     * Assigns the open connection to a session. Every gRPC connection passes through here, also without
      * security, and again whenever its credentials change.
      *
      * @throws ApiException to reject the callers

@@ -16,7 +16,7 @@ import java.util.function.Consumer;
  */
 public final class FrameQueue {
     /** The size at which the connection stops reading until the dispatcher has caught up. */
-    public static final int BYTES_FULL = 4 << 20;
+    private static final int BYTES_FULL = 4 << 20;
 
     /** A busy connection gives up its thread after this time. */
     private static final long TIME_SLICE_NANOS = 1_000_000;

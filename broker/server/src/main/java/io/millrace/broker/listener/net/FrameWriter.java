@@ -2,11 +2,9 @@ package io.millrace.broker.listener.net;
 
 import io.millrace.common.net.PeriodicTask;
 import io.millrace.common.net.ReceiveMemoryPool;
-import io.millrace.raft.log.FileSlice;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
-import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -18,19 +16,17 @@ import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The send queue of one native or Kafka connection. It holds at most one response for each request in flight.
+ * The send queue of one Kafka connection. It holds at most one response for each request in flight.
  *
  * <p>Responses wait on the heap, where the API accounts for the large ones. The writer copies them into one direct
  * buffer at a time, so small responses share a system call and a slow client holds little direct memory. While the
  * socket is full, that buffer and the queue are charged to the port's memory pool. A client that reads nothing for the
  * receive timeout is disconnected.
  *
- * <p>Record batches in a segment file are sent with sendfile. With TLS, they are read into the same buffers instead.
- *
  * <p>{@link #send} is thread-safe. Everything else runs on the connection's event loop.
  */
 public final class FrameWriter {
-    public static final int CHUNK_BYTES_MAX = 128 * 1024;
+    private static final int CHUNK_BYTES_MAX = 128 * 1024;
 
     /** The size while memory is scarce. Otherwise a few hundred consumers on a slow link would evict each other. */
     private static final int SMALL_CHUNK_BYTES = 8 * 1024;
@@ -55,7 +51,6 @@ public final class FrameWriter {
     // The write in progress
     private int chunkBytes;
     private int responsesInChunk;
-    private @Nullable FileSlice files;
     private boolean blocked;
 
     private @Nullable Future<?> stallTimer;
@@ -89,9 +84,6 @@ public final class FrameWriter {
     private void run() {
         scheduled.set(false);
         for (ResponseFrame response = submitted.poll(); response != null; response = submitted.poll()) {
-            if (connection.tlsSession().isPresent()) {
-                response.disableZeroCopy();
-            }
             queue.add(response);
             uncopiedBytes += response.remainingBytes();
         }
@@ -103,8 +95,6 @@ public final class FrameWriter {
                 }
                 writeChunk();
             }
-        } catch (IOException e) {
-            connection.close(CloseCause.INTERNAL_ERROR, "a segment file could not be read: " + e.getMessage());
         } catch (RuntimeException | OutOfMemoryError e) {
             channel.pipeline().fireExceptionCaught(e);
         }
@@ -115,21 +105,17 @@ public final class FrameWriter {
         }
     }
 
-    private void writeChunk() throws IOException {
+    private void writeChunk()  {
         ByteBuf chunk = channel.alloc().ioBuffer(nextChunkBytes());
         try {
             fill(chunk);
-        } catch (IOException | RuntimeException e) {
+        } catch (RuntimeException e) {
             chunk.release();
             throw e;
         }
         chunkBytes = chunk.capacity();
         uncopiedBytes -= chunk.readableBytes();
-        ChannelFuture write = channel.write(chunk);
-        if (files != null) {
-            write = channel.write(new FileSliceRegion(files));
-        }
-        channel.flush();
+        ChannelFuture write = channel.writeAndFlush(chunk);
         if (write.isDone()) {
             onChunkWritten(write);
         } else {
@@ -142,19 +128,14 @@ public final class FrameWriter {
                 Math.min(connection.receiveMemory().isScarce() ? SMALL_CHUNK_BYTES : CHUNK_BYTES_MAX, uncopiedBytes);
     }
 
-    private void fill(ByteBuf chunk) throws IOException {
+    private void fill(ByteBuf chunk)  {
         responsesInChunk = 0;
-        files = null;
         for (ResponseFrame response : queue) {
             response.copyTo(chunk);
             if (response.remainingBytes() > 0) {
                 break;
             }
             responsesInChunk++;
-            files = response.files();
-            if (files != null) {
-                break;
-            }
         }
     }
 
@@ -180,25 +161,14 @@ public final class FrameWriter {
         });
     }
 
-    /** A file slice can be much larger than a chunk, so sending a part of it counts as progress. */
     private void startStallTimer() {
-        int sentBefore = fileBytesSent();
         long timeoutMillis = connection.receiveTimeout().toMillis();
-        Runnable check = () -> {
-            if (fileBytesSent() > sentBefore) {
-                startStallTimer();
-            } else {
+        Runnable check = () -> 
                 connection.close(
                         CloseCause.SEND_TIMEOUT,
                         "it has not read its responses for " + timeoutMillis + " ms (millrace.client.receive-timeout)");
-            }
-        };
         stallTimer = channel.eventLoop()
                 .schedule(PeriodicTask.closing(channel, check), timeoutMillis, TimeUnit.MILLISECONDS);
-    }
-
-    private int fileBytesSent() {
-        return files == null ? 0 : files.sentBytes();
     }
 
     private void chargeBacklog() {

@@ -3,7 +3,7 @@
  *
  * <pre>
  *  ClientListener ──▶ ClientConnectionRegistry ──▶ ProtocolDetector ──▶ ClientProtocol
- *  accepts            connection limits            first four bytes     gRPC, native or Kafka
+ *  accepts            connection limits            first four bytes     gRPC or Kafka
  * </pre>
  *
  * <p>With security, {@code ClientTls} puts three handlers in front of the detector: {@code TlsRecordDecoder}, Netty's

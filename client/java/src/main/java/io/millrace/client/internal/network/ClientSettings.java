@@ -3,7 +3,6 @@ package io.millrace.client.internal.network;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.RetryPolicy;
-import io.millrace.client.common.Transport;
 import io.millrace.client.internal.util.Durations;
 import io.millrace.client.tracing.Tracing;
 import java.time.Duration;
@@ -19,7 +18,6 @@ public record ClientSettings(
         Duration metadataMaxAge,
         RetryPolicy retryPolicy,
         String rack,
-        Transport transport,
         Tracing tracing,
         String clientId,
         Duration shutdownTimeout) {

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The client's side of {@link ClusterIdHeader}: pins the first cluster id that it sees, and sends it with every gRPC
- * call and native handshake. Thread-safe.
+ * call. Thread-safe.
  */
 public final class ClusterIdPin implements ClientInterceptor {
     private static final Metadata.Key<String> HEADER =
@@ -51,7 +51,7 @@ public final class ClusterIdPin implements ClientInterceptor {
     }
 
     /** Returns the pinned id, or an empty string if no broker has responded yet. */
-    String clusterId() {
+    private String clusterId() {
         return Objects.requireNonNull(pinned.get());
     }
 
@@ -61,7 +61,7 @@ public final class ClusterIdPin implements ClientInterceptor {
      * @param actual the broker's cluster id, or an empty string if it has none
      * @return the error if the broker belongs to another cluster, and otherwise null
      */
-    @Nullable MillraceException pinOrVerify(String actual) {
+    private @Nullable MillraceException pinOrVerify(String actual) {
         pinned.updateAndGet(id -> "".equals(id) ? actual : id);
         String expected = clusterId();
         if (actual.isEmpty() || expected.equals(actual)) {

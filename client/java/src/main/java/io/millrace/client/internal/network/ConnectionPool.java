@@ -11,7 +11,6 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.ThrottleTime;
-import io.millrace.client.common.Transport;
 import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
@@ -47,6 +46,9 @@ import org.slf4j.LoggerFactory;
  * call to a failed broker, so that a restarted broker is used immediately.
  */
 public final class ConnectionPool implements AutoCloseable {
+    /** The size limit of one response from a broker. */
+    public static final int RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
+
     private static final Logger LOG = LoggerFactory.getLogger(ConnectionPool.class);
 
     /** How long after a failure a broker is used only as a last resort. */
@@ -55,7 +57,6 @@ public final class ConnectionPool implements AutoCloseable {
     private final Function<HostPort, ManagedChannel> channelFactory;
     private final Executor executor;
     private final Timers timers;
-    private final TransportFactory transports;
     private final ConcurrentMap<HostPort, Connection> byAddress = new ConcurrentHashMap<>();
     private final AtomicInteger nextIndex;
     private final boolean authenticatesByCertificate;
@@ -68,15 +69,12 @@ public final class ConnectionPool implements AutoCloseable {
      * Creates an empty pool.
      *
      * @param channelFactory opens a channel to an address without blocking
-     * @param pin the cluster id pin that the channels use too
      * @param security the TLS configuration and credentials that the channels use too
      * @param executor runs response callbacks, which may block
      * @param firstIndex an arbitrary starting point for the round-robin choice among brokers
      */
     public ConnectionPool(
             Function<HostPort, ManagedChannel> channelFactory,
-            Transport transport,
-            ClusterIdPin pin,
             ClientSecurity security,
             Executor executor,
             Timers timers,
@@ -84,7 +82,6 @@ public final class ConnectionPool implements AutoCloseable {
         this.channelFactory = channelFactory;
         this.executor = executor;
         this.timers = timers;
-        this.transports = new TransportFactory(transport, pin, security, executor, timers);
         this.authenticatesByCertificate = security.tls() != null && security.credentials() == null;
         this.nextIndex = new AtomicInteger(firstIndex & 0xffff);
     }
@@ -333,7 +330,6 @@ public final class ConnectionPool implements AutoCloseable {
     @Override
     public synchronized void close() {
         closed = true;
-        transports.close();
         byAddress.values().forEach(connection -> connection.channel.shutdownNow());
     }
 
@@ -395,7 +391,7 @@ public final class ConnectionPool implements AutoCloseable {
             if (current == null || current.hasEnded()) {
                 current = new RequestStream<>(
                         kind,
-                        responses -> transports.open(channel, address, kind.method(), kind.parser(), responses),
+                        channel,
                         address,
                         executor,
                         onReachability);

@@ -1,5 +1,10 @@
 package io.millrace.client.internal.network;
 
+import io.grpc.stub.ClientCalls;
+import io.grpc.Context;
+import io.grpc.ClientCall;
+import io.grpc.Channel;
+import io.grpc.CallOptions;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import io.grpc.MethodDescriptor;
@@ -25,7 +30,6 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -54,7 +58,6 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
      * @param <OutT> the stream message that wraps a request
      * @param <InT> the stream message that wraps a response
      * @param method the streaming RPC method
-     * @param parser parses responses; their {@code bytes} fields may alias the input
      * @param message wraps a request with its correlation id and timeout
      * @param idOf extracts the correlation id from a response
      * @param errorOf extracts the error from a response, or the default instance if it has none
@@ -66,7 +69,6 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
      */
     record Kind<ReqT, RespT, OutT extends MessageLite, InT>(
             MethodDescriptor<OutT, InT> method,
-            Parser<InT> parser,
             Message<ReqT, OutT> message,
             ToLongFunction<InT> idOf,
             Function<InT, Error> errorOf,
@@ -80,7 +82,6 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
         static final Kind<ProduceRequest, ProduceResponse, ProduceStreamRequest, ProduceStreamResponse> PRODUCE =
                 new Kind<>(
                         MessageServiceGrpc.getProduceStreamMethod(),
-                        ProduceStreamResponse.parser(),
                         (id, timeoutMillis, request) -> ProduceStreamRequest.newBuilder()
                                 .setCorrelationId(id)
                                 .setTimeoutMillis(timeoutMillis)
@@ -95,7 +96,6 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
 
         static final Kind<FetchRequest, FetchResponse, FetchStreamRequest, FetchStreamResponse> FETCH = new Kind<>(
                 aliasing(MessageServiceGrpc.getFetchStreamMethod(), FetchStreamResponse.parser()),
-                FetchStreamResponse.parser(),
                 (id, timeoutMillis, request) -> FetchStreamRequest.newBuilder()
                         .setCorrelationId(id)
                         .setTimeoutMillis(timeoutMillis)
@@ -138,10 +138,12 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
     /** Called after each response or failure, with true if the broker was reachable. */
     private final Consumer<Boolean> onReachability;
 
-    /** The messages that were submitted before the transport was open. */
-    private final List<OutT> unsent = new ArrayList<>();
+    private final SentTracer tracer = new SentTracer();
+    private final ClientCall<OutT, InT> call;
 
-    private @Nullable StreamTransport<OutT> transport;
+    /** gRPC buffers without a limit. The callers limit their pending requests, and a timeout cancels the call. */
+    private final StreamObserver<OutT> requests;
+
     private final Map<Long, Pending<RespT>> pending = new HashMap<>();
     private long lastId;
     /** The highest correlation id that received a response in time. */
@@ -155,13 +157,6 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
     /** The SESSION_EXPIRED error, once a request has failed with it. */
     private @Nullable MillraceException expiry;
 
-    /** Opens the transport of a stream. */
-    @FunctionalInterface
-    interface TransportOpener<OutT, InT> {
-        /** Opens the transport. If the returned stage fails, no request was sent. */
-        CompletionStage<StreamTransport<OutT>> open(StreamObserver<InT> responses);
-    }
-
     /**
      * Opens the stream without blocking.
      *
@@ -170,7 +165,7 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
      */
     RequestStream(
             Kind<ReqT, RespT, OutT, InT> kind,
-            TransportOpener<OutT, InT> opener,
+            Channel channel,
             HostPort address,
             Executor executor,
             Consumer<Boolean> onReachability) {
@@ -184,28 +179,23 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
             }
         };
         this.onReachability = onReachability;
-        Futures.onComplete(
-                opener.open(new ResponseObserver()).toCompletableFuture(), this::onOpened, this::onOpenFailed);
+        this.call = newCall(channel, kind.method(), tracer);
+        this.requests = ClientCalls.asyncBidiStreamingCall(call, new ResponseObserver());
     }
 
-    private void onOpenFailed(MillraceException failure) {
-        end(failure, request -> failure, !failure.errorCode().isConnectionError());
-    }
-
-    private void onOpened(StreamTransport<OutT> openTransport) {
-        boolean alreadyEnded;
-        synchronized (this) {
-            alreadyEnded = endCause != null;
-            transport = openTransport;
-            if (!alreadyEnded) {
-                unsent.forEach(openTransport::add);
-            }
-            unsent.clear();
-        }
-        if (alreadyEnded) {
-            openTransport.cancel("the stream timed out before it was opened");
-        } else {
-            openTransport.flush();
+    /**
+     * Creates a call outside the current gRPC context. The first request may come from a gRPC service of the
+     * application, whose deadline or end would otherwise cancel the stream for all other requests.
+     */
+    private static <OutT, InT> ClientCall<OutT, InT> newCall(Channel channel, MethodDescriptor<OutT, InT> method, SentTracer tracer) {
+        CallOptions options = CallOptions.DEFAULT
+                .withExecutor(Runnable::run) // responses are only dispatched, which is safe on the I/O thread
+                .withStreamTracerFactory(tracer);
+        Context previous = Context.ROOT.attach();
+        try {
+            return channel.newCall(method, options);
+        } finally {
+            Context.ROOT.detach(previous);
         }
     }
 
@@ -217,7 +207,6 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
      */
     CompletableFuture<RespT> send(ReqT request, Duration timeout) {
         CompletableFuture<RespT> result = new CompletableFuture<>();
-        StreamTransport<OutT> openTransport;
         synchronized (this) {
             MillraceException end = endCause == null ? expiry : endCause;
             if (end != null) {
@@ -230,15 +219,7 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
                     new Pending<>(System.nanoTime() + timeout.toNanos(), message.getSerializedSize(), result);
             pending.put(id, sent);
             armTimer(sent.deadlineNanos());
-            openTransport = transport;
-            if (openTransport == null) {
-                unsent.add(message);
-            } else {
-                openTransport.add(message);
-            }
-        }
-        if (openTransport != null) {
-            openTransport.flush();
+            requests.onNext(message);
         }
         return result;
     }
@@ -252,14 +233,14 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
         return lastRespondedId > 0;
     }
 
-    private synchronized boolean isSent() {
-        return transport != null && transport.isSent();
+    private synchronized boolean hasExpired() {
+        return expiry != null;
     }
 
     // ---------------------------------------------------------------------------------------------------- termination
 
     private void onStreamError(Throwable thrown) {
-        MillraceException failure = StatusTranslator.translate(thrown, address, isSent());
+        MillraceException failure = StatusTranslator.translate(thrown, address, tracer.isSent());
         boolean rejectedAtStart = RetryRules.rejectsConnection(failure) && !hasResponded();
         end(
                 failure,
@@ -323,28 +304,35 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
      */
     private void end(
             MillraceException failure, Function<Pending<RespT>, MillraceException> errorForPending, boolean reachable) {
-        List<Pending<RespT>> inFlight;
-        boolean expired;
-        synchronized (this) {
-            expired = expiry != null;
-            endCause = failure;
-            inFlight = List.copyOf(pending.values());
-            pending.clear();
-        }
-        if (!expired) { // Either side closes an expired stream, which says nothing about the broker's health.
+        List<Pending<RespT>> inFlight = takePending(failure);
+        if (!hasExpired()) { // Either side closes an expired stream, which says nothing about the broker's health.
             onReachability.accept(reachable);
         }
+        fail(inFlight, errorForPending);
+    }
+
+    /** Removes the pending requests, and makes later ones fail. */
+    private synchronized List<Pending<RespT>> takePending(MillraceException failure) {
+        if (endCause == null) {
+            endCause = failure;
+        }
+        List<Pending<RespT>> inFlight = List.copyOf(pending.values());
+        pending.clear();
+        return inFlight;
+    }
+
+    private void fail(List<Pending<RespT>> inFlight, Function<Pending<RespT>, MillraceException> errorForPending) {
         inFlight.forEach(request ->
                 executor.execute(() -> request.result().completeExceptionally(errorForPending.apply(request))));
     }
 
     private void closeIfExpiredAndDrained() {
-        StreamTransport<OutT> drained;
+        boolean isDrained;
         synchronized (this) {
-            drained = expiry != null && pending.isEmpty() ? transport : null;
+            isDrained = expiry != null && pending.isEmpty();
         }
-        if (drained != null) {
-            drained.cancel("the session has expired");
+        if (isDrained) {
+            call.cancel("the session has expired", null);
         }
     }
 
@@ -415,23 +403,21 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
 
     /** Ends the stream because the broker does not respond. */
     void abortOnTimeout() {
-        MillraceException failure;
-        StreamTransport<OutT> openTransport;
-        synchronized (this) { // no message is sent after this block, so the reported outcome stays correct
-            openTransport = transport;
-            boolean sent = isSent();
-            failure = sent
-                    ? responseTimedOut()
-                    : new MillraceException(
-                            ErrorCode.CONNECTION_FAILED,
-                            "cannot connect to " + address + ": timed out",
-                            Map.of("address", address.toString()));
-            endCause = failure;
-        }
-        end(failure, request -> failure, false);
-        if (openTransport != null) {
-            openTransport.cancel(String.valueOf(failure.getMessage()));
-        }
+        List<Pending<RespT>> inFlight = takePending(timeoutError());
+        call.cancel("the broker does not respond", null);
+        // Until the call was cancelled, gRPC could still connect and send the requests that it had buffered.
+        MillraceException failure = timeoutError();
+        onReachability.accept(false);
+        fail(inFlight, request -> failure);
+    }
+
+    private MillraceException timeoutError() {
+        return tracer.isSent()
+                ? responseTimedOut()
+                : new MillraceException(
+                        ErrorCode.CONNECTION_FAILED,
+                        "cannot connect to " + address + ": timed out",
+                        Map.of("address", address.toString()));
     }
 
     // ------------------------------------------------------------------------------------------------------ responses

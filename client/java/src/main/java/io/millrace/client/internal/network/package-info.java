@@ -13,8 +13,7 @@
  * unreachable leader is avoided for one second, and its requests go through another broker. At most one metadata
  * request per topic is in flight. {@code BrokerMonitor} ends the attempts that wait at a frozen or isolated broker.
  *
- * <p>Produce and fetch requests use a {@code RequestStream} over the native protocol or gRPC, as
- * {@code TransportFactory} decides. All other requests use gRPC.
+ * <p>Produce and fetch requests each share one gRPC call to a broker, a {@code RequestStream}.
  */
 @NullMarked
 package io.millrace.client.internal.network;

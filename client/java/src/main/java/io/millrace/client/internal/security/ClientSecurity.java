@@ -3,7 +3,6 @@ package io.millrace.client.internal.security;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.TlsSettings;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
@@ -36,10 +35,5 @@ public record ClientSecurity(@Nullable ClientTls tls, @Nullable CredentialsProvi
             channel.sslContext(new GrpcSslContext(tls));
         }
         return credentials == null ? channel : channel.intercept(credentials);
-    }
-
-    /** Returns the value of the Authorization header, or an empty string if there are no credentials. */
-    public CompletableFuture<String> authorization() {
-        return credentials == null ? CompletableFuture.completedFuture("") : credentials.authorization();
     }
 }

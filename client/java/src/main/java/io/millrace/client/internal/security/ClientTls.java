@@ -1,12 +1,10 @@
 package io.millrace.client.internal.security;
 
-import io.millrace.client.common.HostPort;
 import io.millrace.client.common.TlsSettings;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.Pem;
 import io.millrace.protocol.security.TlsStores;
 import java.io.IOException;
-import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
@@ -19,7 +17,6 @@ import javax.net.ssl.KeyManager;
 import javax.net.ssl.SNIHostName;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
-import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManager;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -46,14 +43,6 @@ public final class ClientTls {
         } catch (IOException | GeneralSecurityException e) {
             throw new IllegalArgumentException("cannot set up TLS: " + e.getMessage(), e);
         }
-    }
-
-    /** Layers TLS over a connected socket, without starting the handshake. */
-    public SSLSocket newSocket(Socket connected, HostPort address) throws IOException {
-        SSLSocket socket =
-                (SSLSocket) context().getSocketFactory().createSocket(connected, address.host(), address.port(), true);
-        socket.setSSLParameters(configure(socket.getSSLParameters(), address.host()));
-        return socket;
     }
 
     static SSLParameters configure(SSLParameters parameters, String host) {

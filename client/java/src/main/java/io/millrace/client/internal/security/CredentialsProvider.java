@@ -28,7 +28,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The source of the Authorization header of gRPC calls and native handshakes. It does not cache tokens, so a retry
+ * The source of the Authorization header of gRPC calls. It does not cache tokens, so a retry
  * after SESSION_EXPIRED always has the application's current one. Concurrent callers share one call of the supplier, so
  * a supplier that hangs occupies one thread. Thread-safe.
  */
@@ -55,7 +55,7 @@ public final class CredentialsProvider extends CallCredentials implements Client
     }
 
     /** Returns the header's value without blocking. The future fails with a {@link MillraceException}. */
-    CompletableFuture<String> authorization() {
+    private CompletableFuture<String> authorization() {
         if (credentials instanceof Credentials.Password login) {
             byte[] pair = (login.user() + ":" + login.password()).getBytes(UTF_8);
             return CompletableFuture.completedFuture(

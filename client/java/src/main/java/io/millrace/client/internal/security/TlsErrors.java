@@ -56,7 +56,7 @@ public final class TlsErrors {
     }
 
     /** Returns the error for a plaintext client that has reached a TLS port. */
-    public static MillraceException tlsRequired(HostPort address) {
+    private static MillraceException tlsRequired(HostPort address) {
         return error(
                 address,
                 "tls_required",

@@ -1,4 +1,4 @@
-/** TLS and credentials, for both gRPC and the native protocol. Not part of the public API. */
+/** TLS and credentials. Not part of the public API. */
 @NullMarked
 package io.millrace.client.internal.security;
 

@@ -1,5 +1,15 @@
 package io.millrace.client.internal.network;
 
+import java.util.function.Consumer;
+import io.grpc.Attributes;
+import io.grpc.ClientStreamTracer;
+import io.grpc.Context;
+import io.grpc.MethodDescriptor;
+import io.grpc.Metadata;
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
+import io.grpc.Channel;
+import org.junit.jupiter.params.ParameterizedTest;
 import static io.millrace.client.ClientFixture.failureOf;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -12,12 +22,9 @@ import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.stub.StreamObserver;
 import io.millrace.client.FakeCluster;
-import io.millrace.client.TestTimers;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
-import io.millrace.client.common.Transport;
-import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.client.internal.util.ClientThreads;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.FetchRequest;
@@ -47,13 +54,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests a request stream against a scripted server, over both gRPC and the native protocol. */
+/** Tests a request stream against a scripted server. */
 @Timeout(30)
-@ParameterizedClass
-@ValueSource(booleans = {false, true})
 class RequestStreamTest {
     private static final Duration LONG = Duration.ofSeconds(60);
 
@@ -62,32 +66,17 @@ class RequestStreamTest {
     private final CompletableFuture<StreamObserver<ProduceStreamResponse>> responses = new CompletableFuture<>();
     private final List<Boolean> reached = new CopyOnWriteArrayList<>();
     private final CountDownLatch cancelled = new CountDownLatch(1);
-    private final boolean nativeProtocol;
-    private final TestTimers timers = new TestTimers();
-    private final TransportFactory transports;
-    private FakeNativeServer nativeServer;
     private Server server;
     private ManagedChannel channel;
     private RequestStream<ProduceRequest, ProduceResponse, ?, ?> stream;
 
-    RequestStreamTest(boolean nativeProtocol) {
-        this.nativeProtocol = nativeProtocol;
-        this.transports = new TransportFactory(
-                nativeProtocol ? Transport.NATIVE : Transport.GRPC,
-                new ClusterIdPin(""),
-                ClientSecurity.PLAINTEXT,
-                threads,
-                timers);
-    }
-
     @BeforeEach
     void open() throws IOException {
-        nativeServer = new FakeNativeServer(new ScriptedService()::produceStream);
         server = NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
                 .addService(new ScriptedService())
                 .build()
                 .start();
-        HostPort address = new HostPort("127.0.0.1", nativeProtocol ? nativeServer.port() : server.getPort());
+        HostPort address = new HostPort("127.0.0.1",  server.getPort());
         channel = NettyChannelBuilder.forAddress(address.host(), address.port())
                 .usePlaintext()
                 .build();
@@ -97,22 +86,14 @@ class RequestStreamTest {
     private RequestStream<ProduceRequest, ProduceResponse, ?, ?> produceStream(ManagedChannel to, HostPort address) {
         return new RequestStream<>(
                 RequestStream.Kind.PRODUCE,
-                responses -> transports.open(
-                        to,
-                        address,
-                        RequestStream.Kind.PRODUCE.method(),
-                        RequestStream.Kind.PRODUCE.parser(),
-                        responses),
+                to,
                 address,
                 threads,
                 reached::add);
     }
 
     @AfterEach
-    void close() throws IOException {
-        transports.close();
-        timers.close();
-        nativeServer.close();
+    void close() {
         channel.shutdownNow();
         server.shutdownNow();
         threads.shutdownNow();
@@ -249,9 +230,6 @@ class RequestStreamTest {
     /** The broker can report only the size of the oversized message, not its correlation id. */
     @Test
     void oversizedMessageIsRejectedAndOtherRequestsLoseTheConnection() throws InterruptedException {
-        if (nativeProtocol) {
-            return; // the native protocol rejects only the oversized request
-        }
         CompletableFuture<ProduceResponse> small = send(1, LONG);
         ProduceRequest batch = ProduceRequest.newBuilder()
                 .setRecordBatches(ByteString.copyFrom(new byte[1000]))
@@ -308,63 +286,90 @@ class RequestStreamTest {
         assertThat(refused.hasEnded()).isTrue();
     }
 
-    @Test
-    void requestThatTimedOutBeforeConnectingIsNeverSent() {
-        CompletableFuture<StreamTransport<ProduceStreamRequest>> late = new CompletableFuture<>();
-        RequestStream<ProduceRequest, ProduceResponse, ?, ?> waiting = new RequestStream<>(
-                RequestStream.Kind.PRODUCE, unused -> late, new HostPort("127.0.0.1", 1), threads, reached::add);
-        MillraceException failure = failureOf(waiting.send(request(1), Duration.ofMillis(1)));
-        assertThat(failure.errorCode()).isEqualTo(ErrorCode.CONNECTION_FAILED);
-        List<String> done = new CopyOnWriteArrayList<>();
-        late.complete(new StreamTransport<>() {
-            @Override
-            public void add(ProduceStreamRequest message) {
-                done.add("sent");
-            }
+@ParameterizedTest
+@ValueSource(booleans = {false, true})
+void timedOutRequestHasAKnownOutcomeOnlyIfItsCallWasCancelledBeforeConnecting(boolean connects) {
+ScriptedChannel broker = new ScriptedChannel();
+broker.connectsBeforeCancellation = connects;
 
-            @Override
-            public void flush() {}
+MillraceException failure = failureOf(broker.open(RequestStream.Kind.PRODUCE).send(request(1), Duration.ofMillis(1)));
 
-            @Override
-            public boolean isSent() {
-                return false;
-            }
+assertThat(cancelled.getCount()).isZero();
+assertThat(failure.errorCode()).isEqualTo(connects ? ErrorCode.NO_RESPONSE : ErrorCode.CONNECTION_FAILED);
+}
 
-            @Override
-            public void cancel(String reason) {
-                done.add("cancelled");
-            }
-        });
-        assertThat(done).containsExactly("cancelled");
-    }
+@Test
+void streamOutlivesTheGrpcContextOfItsFirstRequest() throws Exception {
+responses.join(); // the stream of the setup has arrived
+try (Context.CancellableContext caller = Context.current().withCancellation()) {
+stream = caller.call(() -> produceStream(channel, new HostPort("127.0.0.1", server.getPort())));
+}
 
-    /** Returns a stream that never sends its requests and gets its responses from the test. */
-    private <Q, S, M extends MessageLite, A> RequestStream<Q, S, M, A> streamWithScriptedResponses(
-            CompletableFuture<StreamObserver<A>> broker, RequestStream.Kind<Q, S, M, A> kind) {
-        return new RequestStream<>(
-                kind,
-                observer -> {
-                    broker.complete(observer);
-                    return new CompletableFuture<>();
-                },
-                new HostPort("127.0.0.1", 1),
-                threads,
-                reached::add);
-    }
+CompletableFuture<ProduceResponse> result = send(1, LONG);
+
+Await.until("the request arrives or fails", () -> !arrived.isEmpty() || result.isDone());
+assertThat(result).isNotDone();
+}
+
+/** A channel whose call never sends its requests, and gets its responses from the test. */
+private final class ScriptedChannel extends Channel {
+boolean connectsBeforeCancellation;
+private Consumer<MessageLite> receiver = response -> {};
+
+<Q, S> RequestStream<Q, S, ?, ?> open(RequestStream.Kind<Q, S, ?, ?> kind) {
+return new RequestStream<>(kind, this, new HostPort("127.0.0.1", 1), threads, reached::add);
+}
+
+void respond(MessageLite response) {
+receiver.accept(response);
+}
+
+@Override
+public String authority() {
+return "scripted";
+}
+
+@Override
+public <Q, S> ClientCall<Q, S> newCall(MethodDescriptor<Q, S> method, CallOptions options) {
+return new ClientCall<>() {
+@Override
+public void start(ClientCall.Listener<S> listener, Metadata headers) {
+receiver = response -> listener.onMessage(method.parseResponse(response.toByteString().newInput()));
+}
+
+@Override
+public void cancel(String message, Throwable cause) {
+if (connectsBeforeCancellation) {
+options.getStreamTracerFactories().get(0).newClientStreamTracer(ClientStreamTracer.StreamInfo.newBuilder().build(), new Metadata()).streamCreated(Attributes.EMPTY, new Metadata());
+}
+cancelled.countDown();
+}
+
+@Override
+public void request(int messages) {}
+
+@Override
+public void halfClose() {}
+
+@Override
+public void sendMessage(Q message) {}
+};
+}
+}
 
     /** One partition may be stuck while the others are healthy. */
     @Test
     void timeoutFailsOnlyItsRequestIfALaterOneGotAResponse() {
-        CompletableFuture<StreamObserver<ProduceStreamResponse>> broker = new CompletableFuture<>();
-        var produces = streamWithScriptedResponses(broker, RequestStream.Kind.PRODUCE);
+        ScriptedChannel broker = new ScriptedChannel();
+        var produces = broker.open( RequestStream.Kind.PRODUCE);
         CompletableFuture<ProduceResponse> stuck = produces.send(request(1), Duration.ofMillis(500));
         CompletableFuture<ProduceResponse> second = produces.send(request(2), LONG);
         CompletableFuture<ProduceResponse> third = produces.send(request(3), LONG);
-        broker.join().onNext(produced(2));
+        broker.respond(produced(2));
         second.join();
         assertThat(failureOf(stuck).errorCode()).isEqualTo(ErrorCode.NO_RESPONSE);
         assertThat(produces.hasEnded()).isFalse();
-        broker.join().onNext(produced(3));
+        broker.respond(produced(3));
         third.join();
     }
 
@@ -378,17 +383,17 @@ class RequestStreamTest {
     /** On a slow network, the last of many large responses is late although nothing is wrong. */
     @Test
     void fetchTimeoutIsExtendedWhileOtherResponsesArrive() {
-        CompletableFuture<StreamObserver<FetchStreamResponse>> broker = new CompletableFuture<>();
-        var fetches = streamWithScriptedResponses(broker, RequestStream.Kind.FETCH);
+        ScriptedChannel broker = new ScriptedChannel();
+        var fetches = broker.open( RequestStream.Kind.FETCH);
         CompletableFuture<FetchResponse> first = fetches.send(FetchRequest.getDefaultInstance(), LONG);
-        broker.join().onNext(fetched(1));
+        broker.respond(fetched(1));
         assertThat(first).isCompleted();
         CompletableFuture<FetchResponse> late = fetches.send(FetchRequest.getDefaultInstance(), Duration.ofNanos(1));
         CompletableFuture<FetchResponse> next = fetches.send(FetchRequest.getDefaultInstance(), LONG);
         long later = System.nanoTime() + Duration.ofMillis(20).toNanos();
         Await.until("the timeout has passed", () -> System.nanoTime() >= later);
-        broker.join().onNext(fetched(3));
-        broker.join().onNext(fetched(2));
+        broker.respond(fetched(3));
+        broker.respond(fetched(2));
         assertThat(next).isCompleted();
         assertThat(late).isCompleted();
     }

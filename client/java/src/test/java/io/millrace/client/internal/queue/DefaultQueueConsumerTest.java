@@ -10,7 +10,6 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.RetryPolicy;
-import io.millrace.client.common.Transport;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.SessionStream;
 import io.millrace.client.internal.util.Timers;
@@ -61,7 +60,6 @@ class DefaultQueueConsumerTest {
             SECOND,
             RetryPolicy.DEFAULT,
             "",
-            Transport.GRPC,
             Tracing.NONE,
             "test",
             Duration.ofSeconds(30));
