@@ -89,7 +89,7 @@ public final class LogFixtures {
     static final Configuration BOOTSTRAP = Configuration.bootstrap(Membership.ofVoters(Set.of(new NodeId(1))));
 
     /** Deletes all segments that end before the given entry. */
-    static void truncatePrefix(SegmentedLog log, long firstKept) throws IOException {
+    public static void truncatePrefix(SegmentedLog log, long firstKept) throws IOException {
         LogPosition position = log.prefixTruncationPoint(firstKept - 1);
         if (position.index() > log.start().index()) {
             log.truncatePrefix(SnapshotBuilder.build(log, position, BOOTSTRAP, new HashingStateMachine()));
@@ -140,6 +140,14 @@ public final class LogFixtures {
     static SegmentedLog open(Storage storage) throws IOException {
         return open(storage, SMALL);
     }
+
+/** Opens a log whose first segment has five entries that are large enough for a {@link FileSlice}. */
+public static SegmentedLog withLargeEntries(Storage storage) throws IOException {
+SegmentedLog log = open(storage, new LogSettings(1 << 20, 30_000, 4_096));
+log.append(entriesAfter(List.of(), 5, 1, 150_000));
+log.sync();
+return log;
+}
 
     static SegmentedLog open(Storage storage, LogSettings settings) throws IOException {
         return SegmentedLog.open(storage, settings, OffsetReader.recordBatches(), new Random(42)::nextLong);

@@ -163,8 +163,12 @@ updateAccount();
 /** Writes less at a time while memory is scarce. Otherwise consumers on a slow link would evict each other. */
 @Override
 public void flush(ChannelHandlerContext current) {
+// If the mark fell below the waiting bytes, the channel would accept nothing but still count as writable.
+// No event would then resume the responses when the socket has drained.
+if (waitingOutputBytes() == 0) {
 boolean isScarce = client.receiveMemory().isScarce();
 current.channel().config().setWriteBufferWaterMark(isScarce ? WriteBufferWaterMark.DEFAULT : LARGE_WRITES);
+}
 super.flush(current);
 }
 
@@ -174,7 +178,7 @@ Channel channel = context().channel();
 if (!channel.isWritable()) {
 return channel.bytesBeforeWritable();
 }
-long waitingBytes = channel.config().getWriteBufferHighWaterMark() - channel.bytesBeforeUnwritable();
+long waitingBytes = channel.config().getWriteBufferHighWaterMark() + 1 - channel.bytesBeforeUnwritable();
 return Math.max(0, waitingBytes - WriteBufferWaterMark.DEFAULT.high());
 }
 

@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.grpc.transport;
 
+import io.netty.util.concurrent.PromiseNotifier;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
@@ -87,16 +88,14 @@ buffer.release();
 }
 }
 
+/**
+ * The listener must not retain this object. If the call is reset while its last frame waits for the socket, the
+ * message's heap bytes are no longer charged.
+ */
 @Override
 public void writeComplete() {
-var unused = lastWrite.addListener(done -> {
-message.release();
-if (done.isSuccess()) {
-written.trySuccess();
-} else {
-written.tryFailure(done.cause());
-}
-});
+closeFileAfterLastWrite();
+var unused = lastWrite.addListener(new PromiseNotifier<Void, ChannelFuture>(/* logNotifyFailure= */ false, written));
 }
 
 /**
@@ -105,11 +104,15 @@ written.tryFailure(done.cause());
  */
 @Override
 public void error(ChannelHandlerContext context, Throwable cause) {
-FileSlice file = message.file(); // The listener must not retain the heap bytes, which are no longer charged.
+closeFileAfterLastWrite();
+written.tryFailure(cause);
+}
+
+private void closeFileAfterLastWrite() {
+FileSlice file = message.file();
 if (file != null) {
 var unused = lastWrite.addListener(done -> file.close());
 }
-written.tryFailure(cause);
 }
 
 @Override

@@ -1,5 +1,12 @@
 package io.millrace.broker.listener.grpc.transport;
 
+import java.nio.channels.Channels;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelOutboundBuffer;
+import io.netty.channel.FileRegion;
+import java.io.ByteArrayOutputStream;
+import java.io.UncheckedIOException;
+import java.io.IOException;
 import akka.grpc.Trailers;
 import akka.http.javadsl.model.AttributeKeys;
 import akka.http.javadsl.model.HttpEntities;
@@ -50,8 +57,31 @@ final class EmbeddedGrpcPort {
     record Invocation(HttpEntity request, CompletableFuture<HttpResponse> response, CompletableFuture<Void> ended) {}
 
     /** A channel that, like a real event loop, does not start a task inside another task. */
-    private static final class SequentialChannel extends EmbeddedChannel {
-        private boolean runningTasks;
+    private final class SequentialChannel extends EmbeddedChannel {
+private boolean runningTasks;
+
+@Override
+protected void doWrite(ChannelOutboundBuffer pending) throws Exception {
+if (!socketsFull) {
+super.doWrite(pending);
+}
+}
+
+/** Reads a file region before its write completes, as a socket does. */
+@Override
+protected void handleOutboundMessage(Object message) {
+if (message instanceof FileRegion region) {
+ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+try {
+sendfileBytes += region.transferTo(Channels.newChannel(bytes), 0);
+} catch (IOException e) {
+throw new UncheckedIOException(e);
+}
+super.handleOutboundMessage(Unpooled.wrappedBuffer(bytes.toByteArray()));
+} else {
+super.handleOutboundMessage(message);
+}
+}
 
         @Override
         public void runPendingTasks() {
@@ -75,6 +105,8 @@ final class EmbeddedGrpcPort {
     final GrpcTransport transport;
     boolean responseMemoryScarce;
     boolean holdsHandlers;
+    boolean socketsFull;
+    long sendfileBytes;
 
     private int lastPort;
 

@@ -244,7 +244,7 @@ class GrpcTransportTest {
 
         assertThat(takeAll(port.invocations.get(0))).hasSize(count);
         assertThat(client.response(call).windowReturned).isGreaterThanOrEqualTo(enlargement + STREAM_WINDOW_BYTES / 2);
-        assertThat(port.receiveBytes()).isLessThan(KIB);
+        assertThat(port.receiveBytes()).as("the buffer of the partial message").isEqualTo(KIB);
     }
 
     @Test

@@ -1,5 +1,7 @@
 package io.millrace.broker.listener.grpc.transport;
 
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import static io.millrace.broker.listener.grpc.transport.RawHttp2Client.gzip;
 import static io.millrace.broker.listener.grpc.transport.RawHttp2Client.gzipMessage;
 import static io.millrace.broker.listener.grpc.transport.RawHttp2Client.message;
@@ -35,6 +37,19 @@ class MessageDeframerTest {
                             message(payload), message(new byte[0]), message(payload), message(new byte[LIMIT]));
         }
     }
+
+@ParameterizedTest
+@CsvSource({"0, 1000, 20", "100, 1000, 200", "900, 1000, 1000", "900, 50, 50"})
+void bufferIsAtMostTwiceThePreviousMessageAndWhatThePoolAllows(int previousBytes, int allowedBytes, int expectedBytes) {
+MessageDeframer deframer = new MessageDeframer(LIMIT, false, (length, received) -> allowedBytes);
+deframer.read(Unpooled.wrappedBuffer(message(new byte[LIMIT])));
+deframer.read(Unpooled.wrappedBuffer(message(new byte[previousBytes])));
+
+deframer.read(Unpooled.wrappedBuffer(message(0, LIMIT, new byte[0])));
+assertThat(deframer.memoryBytes()).isZero();
+deframer.read(Unpooled.wrappedBuffer(new byte[10]));
+assertThat(deframer.memoryBytes()).isEqualTo(expectedBytes);
+}
 
     @Test
     void oversizedMessageIsRejectedByItsLengthWhichIsUnsigned() {
