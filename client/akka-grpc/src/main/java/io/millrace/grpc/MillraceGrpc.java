@@ -6,6 +6,7 @@ import akka.grpc.GrpcClientSettings;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.TlsSettings;
+import io.millrace.client.internal.network.GrpcProviders;
 import io.millrace.client.internal.network.TransportFactory;
 import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.protocol.grpc.AkkaNameResolution;
@@ -56,6 +57,7 @@ public final class MillraceGrpc {
 
     private static GrpcClientSettings create(
             String bootstrap, ClientSecurity security, ClassicActorSystemProvider system) {
+        GrpcProviders.registerLoadBalancer();
         List<HostPort> brokers = HostPort.parseList(bootstrap);
         GrpcClientSettings settings = GrpcClientSettings.connectToServiceAt(
                         brokers.get(0).host(), brokers.get(0).port(), system)

@@ -2,7 +2,6 @@ package io.millrace.client;
 
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.stub.MetadataUtils;
 import io.millrace.client.admin.Admin;
@@ -37,6 +36,7 @@ import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.ClusterIdPin;
 import io.millrace.client.internal.network.ConnectionPool;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.GrpcProviders;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.TransportFactory;
 import io.millrace.client.internal.producer.DefaultProducer;
@@ -788,7 +788,7 @@ public final class MillraceClient implements AutoCloseable {
                 String clientId) {
             Metadata headers = new Metadata();
             headers.put(Metadata.Key.of(ClientIdHeader.NAME, Metadata.ASCII_STRING_MARSHALLER), clientId);
-            return security.applyTo(NettyChannelBuilder.forAddress(address.host(), address.port()))
+            return security.applyTo(GrpcProviders.channelTo(address))
                     .intercept(pin, MetadataUtils.newAttachHeadersInterceptor(headers))
                     .executor(executor)
                     .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) CONNECT_TIMEOUT.toMillis())

@@ -125,6 +125,8 @@ public final class FakeCluster implements AutoCloseable {
     private int requestBytesMax = Integer.MAX_VALUE;
     private boolean strictLeaders;
 
+    volatile String advertisedHost = "127.0.0.1";
+
     public FakeCluster(int size) {
         for (int id = 1; id <= size; id++) {
             brokers.put(id, new FakeBroker(id, this));
@@ -552,7 +554,7 @@ public final class FakeCluster implements AutoCloseable {
         for (FakeBroker broker : brokers.values()) {
             reply.addBrokers(Broker.newBuilder()
                     .setId(broker.id())
-                    .setHost(broker.address().host())
+                    .setHost(advertisedHost)
                     .setPort(broker.address().port())
                     .setHttpHost("127.0.0.1")
                     .setHttpPort(9191 + broker.id())
