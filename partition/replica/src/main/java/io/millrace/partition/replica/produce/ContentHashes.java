@@ -23,11 +23,14 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p>If the record is a CloudEvent, the size and the value of its last {@code ce_type} header follow, because events of
- * different types can have the same data. Followers read hashes from the log, so replicas of all releases agree.
+ * different types can have the same data. So do those of {@code ce_qualifiedtype}, if present, with which the event bus
+ * distinguishes classes that have the same simple name. Followers read hashes from the log, so replicas of all releases
+ * agree.
  */
 public final class ContentHashes {
     private static final int BYTES = 2 * Long.BYTES;
     private static final Bytes TYPE_HEADER = Bytes.utf8("ce_type");
+    private static final Bytes QUALIFIED_TYPE_HEADER = Bytes.utf8("ce_qualifiedtype");
 
     private ContentHashes() {}
 
@@ -47,6 +50,10 @@ public final class ContentHashes {
                 Bytes type = record.lastHeader(TYPE_HEADER);
                 if (type != null) {
                     update(sha256, type);
+                    Bytes qualifiedType = record.lastHeader(QUALIFIED_TYPE_HEADER);
+                    if (qualifiedType != null) {
+                        update(sha256, qualifiedType);
+                    }
                 }
                 hashes.write(sha256.digest(), 0, BYTES);
             }

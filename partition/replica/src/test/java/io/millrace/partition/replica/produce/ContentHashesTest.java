@@ -27,6 +27,16 @@ class ContentHashesTest {
     }
 
     @Test
+    void eventsOfDifferentQualifiedTypesDiffer() {
+        Header order = new Header("ce_qualifiedtype", Bytes.utf8("Order.Cancelled"));
+        Header coupon = new Header("ce_qualifiedtype", Bytes.utf8("Coupon.Cancelled"));
+
+        assertThat(hash(type("Cancelled"), order))
+                .isEqualTo(hash(order, type("Cancelled")))
+                .isNotEqualTo(hash(type("Cancelled"), coupon));
+    }
+
+    @Test
     void onlyTheLastTypeHeaderCounts() {
         assertThat(hash(type("Placed"), type("Paid"), ID)).isEqualTo(hash(type("Paid")));
     }
