@@ -60,7 +60,8 @@ public interface QueueConsumer extends AutoCloseable {
     void process(MessageHandler handler);
 
     /**
-     * Runs the handler on {@link QueueSettings#workers} daemon threads, without blocking.
+     * Runs the handler on {@link QueueSettings#workers} threads, without blocking. The consumer keeps the JVM alive
+     * until it is closed or has failed.
      *
      * @param handler the handler; see {@link MessageHandler} for its outcomes
      * @return a future that completes when the consumer is closed. It fails after a permanent error, and with

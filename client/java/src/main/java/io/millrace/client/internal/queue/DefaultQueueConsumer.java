@@ -5,6 +5,7 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.util.ClientThreads;
 import io.millrace.client.internal.util.Durations;
 import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
@@ -224,6 +225,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
                     thrown -> fail(new MillraceException(
                             ErrorCode.INTERNAL_ERROR, "the handler threw " + thrown, Map.of(), false, null, thrown)));
         }
+        ClientThreads.keepJvmAliveUntil(closed);
         return closed.thenRun(() -> {
             if (failure != null) {
                 throw failure;

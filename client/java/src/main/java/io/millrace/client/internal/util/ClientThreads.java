@@ -1,5 +1,6 @@
 package io.millrace.client.internal.util;
 
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
@@ -7,7 +8,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** Factories for named daemon threads, which do not keep the JVM from exiting. */
+/** Factories for the client's threads. All are daemon threads, except those of {@link #keepJvmAliveUntil}. */
 public final class ClientThreads {
     private ClientThreads() {}
 
@@ -18,6 +19,16 @@ public final class ClientThreads {
             thread.setDaemon(true);
             return thread;
         };
+    }
+
+    /**
+     * Keeps the JVM from exiting until the future is done. This needs its own thread: handlers run on daemon threads,
+     * so that one that ignores its interrupt cannot keep the JVM alive after its receiver is closed.
+     */
+    public static void keepJvmAliveUntil(CompletableFuture<?> done) {
+        Thread thread = new Thread(done.handle((value, thrown) -> true)::join, "millrace-keep-alive");
+        thread.setDaemon(false);
+        thread.start();
     }
 
     /**
