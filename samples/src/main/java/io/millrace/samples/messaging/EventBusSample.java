@@ -2,8 +2,10 @@ package io.millrace.samples.messaging;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.eventbus.EventBus;
+import io.millrace.client.scheduler.ScheduleReceipt;
 import io.millrace.samples.Sample;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -22,6 +24,8 @@ public final class EventBusSample {
     record OrderPlaced(UUID orderId, List<String> items) implements OrderEvent {}
 
     record OrderPaid(UUID orderId, Instant paidAt) implements OrderEvent {}
+
+    record PaymentOverdue(UUID orderId) implements OrderEvent {}
 
     private EventBusSample() {}
 
@@ -52,10 +56,13 @@ public final class EventBusSample {
                         shipped.complete(parcels.getOrDefault(paid.orderId(), List.of()));
                     })
                     .join();
+            shipping.ignoreUnknownTypes(TOPIC); // such as PaymentOverdue
 
             UUID orderId = UUID.randomUUID();
             shop.publish(new OrderPlaced(orderId, List.of("tea")));
+            ScheduleReceipt reminder = shop.publishAfter(new PaymentOverdue(orderId), Duration.ofMinutes(30));
             shop.publish(new OrderPaid(orderId, Instant.now()));
+            System.out.println("The reminder is " + client.scheduler().cancel(reminder.id()));
             Sample.require(shipped.join().equals(List.of("tea")), "an order is packed before it is shipped");
         }
     }

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import io.cloudevents.CloudEvent;
 import io.cloudevents.core.builder.CloudEventBuilder;
 import io.cloudevents.kafka.CloudEventDeserializer;
@@ -21,6 +22,8 @@ import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.queue.DeadLetter;
 import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueSettings;
+import io.millrace.client.scheduler.ScheduleReceipt;
+import io.millrace.client.scheduler.ScheduledMessage;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Operation;
@@ -65,6 +68,21 @@ class EventBusTest {
 
     record Packed(String order, int step) {}
 
+    /** The type ids in the JSON data are the same for both subtypes. */
+    @JsonTypeInfo(use = JsonTypeInfo.Id.SIMPLE_NAME)
+    sealed interface Cancellation {
+        String id();
+    }
+
+    interface Order {
+        record Cancelled(String id) implements Cancellation {}
+    }
+
+    interface Coupon {
+        record Cancelled(String id) implements Cancellation {}
+    }
+
+    private static final String CANCELLED_JSON = "{\"@type\":\"Cancelled\",\"id\":\"stored\"}";
     private static final Paid PAID = new Paid("a", Instant.parse("2020-01-02T03:04:05Z"));
     private static final String PAID_JSON = "{\"order\":\"a\",\"at\":\"2020-01-02T03:04:05Z\"}";
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
@@ -139,7 +157,7 @@ class EventBusTest {
             assertThat(handled.take().order()).isEqualTo("b");
             assertThatThrownBy(() ->
                             bus.subscribe(name, OrderEvent.class, handled::add).join())
-                    .hasMessageContaining("'Paid' already has a handler");
+                    .hasMessageContaining("'EventBusTest.Paid' already has a handler");
             bus.subscribe(name, Placed.class, handled::add).join();
             assertThat(List.of(handled.take(), handled.take())).containsExactly(new Placed("a", 1), PAID);
         }
@@ -169,7 +187,12 @@ class EventBusTest {
 
             assertThat(handled.take()).isEqualTo(new Placed("a", 1));
             assertDeadLetters(
-                    "header ce_type", "Cannot read JSON", "no data", "RFC 3339", "event type 'Paid'", "out of stock");
+                    "header ce_type",
+                    "Cannot read JSON",
+                    "no data",
+                    "RFC 3339",
+                    "event type 'EventBusTest.Paid'",
+                    "out of stock");
             bus.close(); // Waits for the last handler to return.
             Map.of(
                             "events.published",
@@ -272,8 +295,12 @@ class EventBusTest {
                             () -> bus.subscribe(name, Paid.class, handled::add).join())
                     .hasMessageContaining("ALTER_CONFIGS")
                     .hasMessageContaining("--config ordering=key");
+            assertThatThrownBy(bus::awaitTermination).hasMessageContaining("ALTER_CONFIGS");
             client.queueAdmin().alterGroup(name, Map.of("ordering", "key"));
             assertThat(bus.subscribe(name, Paid.class, handled::add)).succeedsWithin(TIMEOUT);
+            Thread.currentThread().interrupt();
+            assertThatThrownBy(bus::awaitTermination).hasMessageContaining("interrupted");
+            assertThat(Thread.interrupted()).isTrue();
         }
     }
 
@@ -313,6 +340,7 @@ class EventBusTest {
         bus.close();
         assertThatThrownBy(() -> bus.subscribe(name, Paid.class, handled::add).join())
                 .hasMessageContaining("closed");
+        assertThatThrownBy(() -> bus.publishAfter(PAID, Duration.ZERO)).hasMessageContaining("closed");
     }
 
     @Test
@@ -326,6 +354,123 @@ class EventBusTest {
             assertThat(bus.publish(new Placed("o", 1)).offset()).isZero();
             assertThat(bus.publish(new Packed("o", 1)).offset()).isOne();
             assertThat(bus.publish(new Placed("o", 1)).offset()).isZero();
+        }
+    }
+
+    @Test
+    void typesWithTheSameSimpleNameStayApartEvenWithDeduplication() throws Exception {
+        String topic = name + "-deduplicated";
+        client.admin().createTopic(topic, 1, 1, Map.of("deduplication.window.ms", "600000"));
+        BlockingQueue<Cancellation> received = new LinkedBlockingQueue<>();
+        List<Cancellation> events = List.of(new Coupon.Cancelled("a"), new Order.Cancelled("a"));
+        try (EventBus bus =
+                builder().route(Cancellation.class, topic, Cancellation::id).build()) {
+            bus.subscribe(topic, Cancellation.class, received::add).join();
+            bus.publishBatch(events).join();
+
+            assertThat(List.of(received.take(), received.take())).isEqualTo(events);
+        }
+    }
+
+    @Test
+    void subscriberOfOneTypeReceivesItsStoredEventsButNotAnotherTypeOfTheSameName() throws Exception {
+        BlockingQueue<Cancellation> received = new LinkedBlockingQueue<>();
+        try (EventBus publisher = builder()
+                        .route(Cancellation.class, name, Cancellation::id)
+                        .build();
+                EventBus bus = builder().subscribeGrace(Duration.ZERO).build();
+                Producer producer = client.newProducer()) {
+            publisher.publish(new Coupon.Cancelled("a"));
+            producer.sendSync(sdkRecord("Cancelled", CANCELLED_JSON));
+            bus.subscribe(name, Order.Cancelled.class, received::add).join();
+
+            assertThat(received.take()).isEqualTo(new Order.Cancelled("stored"));
+            assertDeadLetters("EventBusTest.Coupon.Cancelled");
+        }
+    }
+
+    @Test
+    void storedEventWithAnAmbiguousTypeBecomesADeadLetter() {
+        try (EventBus bus = builder()
+                        .route(Cancellation.class, name, Cancellation::id)
+                        .build();
+                Producer producer = client.newProducer()) {
+            producer.sendSync(sdkRecord("Cancelled", CANCELLED_JSON));
+            bus.subscribe(name, Order.Cancelled.class, cancelled -> {}).join();
+
+            assertDeadLetters("'Cancelled' is ambiguous");
+        }
+    }
+
+    @Test
+    void twoClassesCannotHaveTheSameNameOnOneTopic() {
+        assertThatThrownBy(builder().typeName(Placed.class, "Paid")::build).hasMessageContaining("typeName");
+        try (EventBus bus = builder()
+                .route(Record.class, name, event -> "a")
+                .typeName(Packed.class, "Paid")
+                .build()) {
+            assertThatThrownBy(() -> bus.publish(new Packed("a", 1))).hasMessageContaining("typeName");
+            assertThatThrownBy(() ->
+                            bus.subscribe(name, Packed.class, packed -> {}).join())
+                    .hasMessageContaining("typeName");
+        }
+        builder()
+                .route(Packed.class, "other", Packed::order)
+                .typeName(Packed.class, "Paid")
+                .build()
+                .close();
+    }
+
+    @Test
+    void unknownTypesAreIgnoredOnlyAfterTheLastSubscription() throws Exception {
+        try (EventBus bus = builder()
+                .route(Packed.class, name, Packed::order)
+                .subscribeGrace(Duration.ofHours(1))
+                .build()) {
+            assertThatThrownBy(() -> bus.ignoreUnknownTypes(name)).hasMessageContaining("no handlers");
+            bus.publishBatch(List.of(new Packed("a", 1), PAID, new Placed("b", 1), new Paid("c", Instant.EPOCH)))
+                    .join();
+            bus.subscribe(name, Paid.class, handled::add).join();
+            assertThat(handled.take().order()).isEqualTo("c");
+            bus.subscribe(name, Placed.class, handled::add).join();
+            bus.ignoreUnknownTypes(name);
+
+            assertThat(List.of(handled.take(), handled.take())).containsExactlyInAnyOrder(new Placed("b", 1), PAID);
+            assertThat(bus.stats().ignored()).isOne();
+            assertThat(bus.stats().unhandled()).isZero();
+            assertThatThrownBy(() ->
+                            bus.subscribe(name, Packed.class, packed -> {}).join())
+                    .hasMessageContaining("ignoreUnknownTypes");
+        }
+    }
+
+    @Test
+    void delayedEventReachesThePartitionOfItsAggregateUnlessItIsCancelled() throws Exception {
+        String topic = client.admin().createTopic(name + "-delayed", 3, 1).name();
+        try (EventBus bus = EventBus.builder(client, name)
+                .route(OrderEvent.class, topic, OrderEvent::order)
+                .build()) {
+            bus.subscribe(topic, OrderEvent.class, handled::add).join();
+            ScheduleReceipt later = bus.publishAfter(new Placed("a", 1), Duration.ofDays(1));
+            bus.publishAt(PAID, Instant.now());
+
+            assertThat(handled.take()).isEqualTo(PAID);
+            assertThat(client.scheduler().cancel(later.id())).isEqualTo(ScheduledMessage.State.CANCELLED);
+            assertThat(bus.publish(PAID).offset()).isOne();
+            assertThat(bus.stats().published()).isEqualTo(3);
+        }
+    }
+
+    @Test
+    void closingTheClientEndsTheWaitForTermination() {
+        MillraceClient own = cluster.client();
+        try (EventBus bus = EventBus.builder(own, name).build()) {
+            bus.subscribe(name, Paid.class, handled::add).join();
+            var terminated = CompletableFuture.runAsync(bus::awaitTermination);
+            assertThat(terminated).isNotDone();
+            own.close();
+
+            assertThat(terminated).succeedsWithin(TIMEOUT);
         }
     }
 

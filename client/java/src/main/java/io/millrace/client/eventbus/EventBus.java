@@ -17,21 +17,24 @@ import io.millrace.client.producer.RecordMetadata;
 import io.millrace.client.producer.SendResult;
 import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueSettings;
+import io.millrace.client.scheduler.ScheduleReceipt;
+import io.millrace.client.scheduler.Scheduler;
 import io.millrace.client.serialization.JsonSerde;
 import java.lang.reflect.Modifier;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -47,6 +50,8 @@ import org.slf4j.LoggerFactory;
  * <p>Each service receives every event at least once, and its instances share the work. Within a topic, the events of
  * one aggregate are handled in order, and different aggregates in parallel. While all workers are busy, further events
  * stay on the brokers.
+ *
+ * <p>A subscription keeps the JVM alive until it fails, or until the bus or the client is closed.
  */
 public final class EventBus implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(EventBus.class);
@@ -59,12 +64,14 @@ public final class EventBus implements AutoCloseable {
 
     private record Route(Class<?> type, String topic, Function<Object, String> aggregateId) {}
 
-    private record Subscription(EventDispatcher dispatcher, CompletableFuture<Void> live) {}
+    private record Subscription(
+            EventDispatcher dispatcher, CompletableFuture<Void> live, CompletableFuture<Void> ended) {}
 
     private final MillraceClient client;
     private final String service;
     private final List<Route> routes;
     private final Map<Class<?>, String> typeNames;
+    private final Map<String, EventTypes> typesByTopic = new ConcurrentHashMap<>();
     private final ObjectMapper mapper;
     private final QueueSettings queueSettings;
     private final Duration subscribeGrace;
@@ -74,6 +81,7 @@ public final class EventBus implements AutoCloseable {
     private final EventDispatcher.Counters counters = new EventDispatcher.Counters();
     private final LongAdder published = new LongAdder();
     private final LongAdder publishFailed = new LongAdder();
+    private volatile boolean publishingClosed;
 
     /** Guards the fields below. The maps are indexed by topic. */
     private final Object lock = new Object();
@@ -81,6 +89,9 @@ public final class EventBus implements AutoCloseable {
     private final Map<String, Subscription> subscriptions = new HashMap<>();
     private final Map<String, QueueConsumer> consumers = new HashMap<>();
     private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
+
+    /** The end of each topic's latest subscription. It stays after a failure, for {@link #awaitTermination}. */
+    private final Map<String, CompletableFuture<Void>> outcomes = new HashMap<>();
 
     private EventBus(Builder builder) {
         client = builder.client;
@@ -92,6 +103,11 @@ public final class EventBus implements AutoCloseable {
         subscribeGrace = builder.subscribeGrace;
         onFailure = builder.onFailure;
         codec = new EventCodec(JsonSerde.of(mapper, Object.class), service);
+        for (Route route : routes) {
+            listSubtypes(route.type())
+                    .filter(type -> isConcrete(type) && !type.isAnonymousClass())
+                    .forEach(type -> typesOf(routeOf(type).topic()).addAll(List.of(type)));
+        }
         producer = client.newProducer(builder.producerSettings);
     }
 
@@ -134,7 +150,8 @@ public final class EventBus implements AutoCloseable {
      *
      * @param event the event
      * @return a future of the event's partition and offset
-     * @throws IllegalArgumentException if the event has no route or no aggregate id
+     * @throws IllegalArgumentException if the event has no route or no aggregate id, or if another class has the same
+     *     name on its topic
      * @throws io.millrace.client.serialization.SerializationException if the event cannot be written as JSON
      */
     public CompletableFuture<RecordMetadata> publishAsync(Object event) {
@@ -158,8 +175,49 @@ public final class EventBus implements AutoCloseable {
     }
 
     /**
+     * Publishes an event after a delay, and waits until the brokers have stored it. The event takes its place in the
+     * order of its aggregate when it is due. It is sent by the client's {@link Scheduler}, so the
+     * {@linkplain Builder#producerSettings producer's settings} do not apply.
+     *
+     * @param event the event, as for {@link #publishAsync}
+     * @param delay from zero to 366 days
+     * @return the receipt, whose id can be passed to {@link Scheduler#cancel}
+     * @throws MillraceException CLOSED, or an error of the {@link Scheduler}
+     */
+    public ScheduleReceipt publishAfter(Object event, Duration delay) {
+        return schedule(event, record -> client.scheduler().schedule(record, delay));
+    }
+
+    /**
+     * Publishes an event at a time; see {@link #publishAfter}.
+     *
+     * @param event the event, as for {@link #publishAsync}
+     * @param time at most 366 days ahead; a time in the past means at once
+     * @return the receipt, whose id can be passed to {@link Scheduler#cancel}
+     * @throws MillraceException CLOSED, or an error of the {@link Scheduler}
+     */
+    public ScheduleReceipt publishAt(Object event, Instant time) {
+        return schedule(event, record -> client.scheduler().schedule(record, time));
+    }
+
+    private ScheduleReceipt schedule(Object event, Function<ProducerRecord, CompletableFuture<ScheduleReceipt>> send) {
+        try {
+            if (publishingClosed) {
+                throw closedError();
+            }
+            ScheduleReceipt receipt = Futures.await(send.apply(encode(event)));
+            countWrite(true);
+            return receipt;
+        } catch (MillraceException e) {
+            countWrite(false);
+            throw e;
+        }
+    }
+
+    /**
      * Adds a handler, without blocking. The first handler of a topic sets {@code ordering=key} on the share group if
-     * necessary, and joins the group. Every type on the topic needs a handler; see {@link Builder#subscribeGrace}.
+     * necessary, and joins the group. Every type on the topic needs a handler; see {@link Builder#subscribeGrace} and
+     * {@link #ignoreUnknownTypes}.
      *
      * @param <T> the event type
      * @param topic an existing topic
@@ -169,7 +227,7 @@ public final class EventBus implements AutoCloseable {
      *     not exist. If it fails with a {@link MillraceException}, the topic's handlers are removed and can be
      *     subscribed again
      * @throws IllegalArgumentException if a type is abstract but not sealed, or two types have the same name
-     * @throws IllegalStateException if the type already has a handler on this topic
+     * @throws IllegalStateException if the type already has a handler on this topic, or the topic ignores unknown types
      */
     public <T> CompletableFuture<Void> subscribe(String topic, Class<T> type, EventHandler<? super T> handler) {
         return subscribeEnvelopes(topic, type, envelope -> handler.handle(envelope.event()));
@@ -186,14 +244,16 @@ public final class EventBus implements AutoCloseable {
      */
     public <T> CompletableFuture<Void> subscribeEnvelopes(
             String topic, Class<T> type, EventHandler<Envelope<T>> handler) {
-        Map<String, Binding<?>> bindings = new HashMap<>();
-        for (Class<?> concrete : concreteTypes(type)) {
-            Binding<T> binding = new Binding<>(JsonSerde.of(mapper, concrete.asSubclass(type)), handler);
-            if (bindings.put(typeName(concrete), binding) != null) {
-                throw new IllegalArgumentException(
-                        "Two event types have the name '" + typeName(concrete) + "'. Rename one with Builder.typeName");
+        Map<Class<?>, Binding<?>> bindings = new HashMap<>();
+        for (Class<?> subtype : listSubtypes(type).toList()) {
+            if (isConcrete(subtype)) {
+                bindings.put(subtype, new Binding<>(JsonSerde.of(mapper, subtype.asSubclass(type)), handler));
+            } else if (!subtype.isSealed()) {
+                throw new IllegalArgumentException("Cannot list the subtypes of " + subtype.getName()
+                        + ". Make it sealed, or subscribe to each subtype");
             }
         }
+        typesOf(topic).addAll(bindings.keySet());
         synchronized (lock) {
             if (closed.isDone()) {
                 return CompletableFuture.failedFuture(closedError());
@@ -201,6 +261,54 @@ public final class EventBus implements AutoCloseable {
             Subscription subscription = subscriptions.computeIfAbsent(topic, this::startSubscription);
             subscription.dispatcher().add(bindings, subscribeGrace);
             return subscription.live().copy();
+        }
+    }
+
+    /**
+     * Declares that a topic has all of its handlers. Events of other types are then acknowledged and
+     * {@linkplain EventBusStats#ignored counted}, so no other instance of the service receives them either. If the
+     * subscription fails and you subscribe again, also call this method again.
+     *
+     * @param topic the topic, after its last {@link #subscribe}
+     * @throws IllegalStateException if the topic was never subscribed
+     */
+    public void ignoreUnknownTypes(String topic) {
+        synchronized (lock) {
+            Subscription subscription = subscriptions.get(topic);
+            if (subscription != null) {
+                subscription.dispatcher().ignoreUnknownTypes();
+            } else if (!outcomes.containsKey(topic) && !closed.isDone()) {
+                throw new IllegalStateException(
+                        "Topic '" + topic + "' has no handlers. Call ignoreUnknownTypes after its last subscribe");
+            }
+        }
+    }
+
+    /**
+     * Blocks until all subscriptions have ended because the bus or the client was closed, or until one has failed.
+     * Returns at once if there are none. A handler must not call this method.
+     *
+     * @throws MillraceException INTERRUPTED, or the error of a failed subscription, unless its topic was subscribed
+     *     again before this call or by the {@linkplain Builder#onFailure listener}. Other subscriptions continue
+     */
+    public void awaitTermination() {
+        synchronized (lock) {
+            while (true) {
+                List<CompletableFuture<Void>> ended = outcomes.values().stream()
+                        .filter(CompletableFuture::isDone)
+                        .toList();
+                ended.forEach(Futures::await); // Throws the error of a failed subscription.
+                if (ended.size() == outcomes.size()) {
+                    return;
+                }
+                try {
+                    lock.wait();
+                } catch (InterruptedException e) {
+                    Thread.currentThread().interrupt();
+                    throw new MillraceException(
+                            ErrorCode.INTERRUPTED, "interrupted while waiting for the event bus", Map.of());
+                }
+            }
         }
     }
 
@@ -219,6 +327,7 @@ public final class EventBus implements AutoCloseable {
                     counters.handlerNanos.sum(),
                     counters.malformed.sum(),
                     counters.unhandled.sum(),
+                    counters.ignored.sum(),
                     consumers.size());
         }
     }
@@ -233,11 +342,15 @@ public final class EventBus implements AutoCloseable {
             for (QueueConsumer consumer : open) {
                 var unused = consumer.closeAsync();
             }
-            subscriptions
-                    .values()
-                    .forEach(subscription -> subscription.dispatcher().setGrace(Duration.ZERO));
+            subscriptions.forEach((topic, subscription) -> {
+                subscription.dispatcher().setGrace(Duration.ZERO);
+                if (!consumers.containsKey(topic)) {
+                    end(topic, subscription, null); // During an outage, its thread is blocked in a request.
+                }
+            });
         }
         open.forEach(QueueConsumer::close);
+        publishingClosed = true;
         producer.close(); // Last, because handlers may publish.
     }
 
@@ -246,46 +359,44 @@ public final class EventBus implements AutoCloseable {
     }
 
     private ProducerRecord encode(Object event) {
+        Route route = routeOf(event.getClass());
+        EventName name = typesOf(route.topic()).nameOf(event.getClass());
+        String aggregateId = route.aggregateId().apply(event);
+        if (aggregateId.isEmpty()) {
+            throw new IllegalArgumentException("Cannot publish " + name + ": its aggregate id is null or empty");
+        }
+        return codec.encode(route.topic(), name, aggregateId, event);
+    }
+
+    private Route routeOf(Class<?> type) {
         for (Route route : routes) {
-            if (route.type().isInstance(event)) {
-                String type = typeName(event.getClass());
-                String aggregateId = route.aggregateId().apply(event);
-                if (aggregateId.isEmpty()) {
-                    throw new IllegalArgumentException(
-                            "Cannot publish " + type + ": its aggregate id is null or empty");
-                }
-                return codec.encode(route.topic(), type, aggregateId, event);
+            if (route.type().isAssignableFrom(type)) {
+                return route;
             }
         }
         throw new IllegalArgumentException(
-                "Cannot publish " + event.getClass().getName() + ": it has no topic. Set one with Builder.route");
+                "Cannot publish " + type.getName() + ": it has no topic. Set one with Builder.route");
     }
 
-    private String typeName(Class<?> type) {
-        String name = typeNames.getOrDefault(type, type.getSimpleName());
-        if (name.isEmpty()) {
-            throw new IllegalArgumentException("The event type " + type.getName() + " has no name. Use a named class");
-        }
-        return name;
+    private EventTypes typesOf(String topic) {
+        return typesByTopic.computeIfAbsent(topic, name -> new EventTypes(name, typeNames));
     }
 
-    private static Set<Class<?>> concreteTypes(Class<?> type) {
-        Set<Class<?>> types = new HashSet<>();
-        if (!Modifier.isAbstract(type.getModifiers())) {
-            types.add(type);
-        }
-        if (type.isSealed()) {
-            Stream.of(type.getPermittedSubclasses()).forEach(subtype -> types.addAll(concreteTypes(subtype)));
-        }
-        if (types.isEmpty()) {
-            throw new IllegalArgumentException(
-                    "Cannot list the subtypes of " + type.getName() + ". Make it sealed, or subscribe to each subtype");
-        }
-        return types;
+    /** Returns the type, and its direct and indirect subtypes as far as sealed types list them. */
+    private static Stream<Class<?>> listSubtypes(Class<?> type) {
+        Stream<Class<?>> permitted = type.isSealed() ? Stream.of(type.getPermittedSubclasses()) : Stream.empty();
+        return Stream.concat(Stream.of(type), permitted.flatMap(EventBus::listSubtypes));
+    }
+
+    private static boolean isConcrete(Class<?> type) {
+        return !Modifier.isAbstract(type.getModifiers());
     }
 
     private Subscription startSubscription(String topic) {
-        Subscription subscription = new Subscription(new EventDispatcher(counters), new CompletableFuture<>());
+        Subscription subscription = new Subscription(
+                new EventDispatcher(typesOf(topic), counters), new CompletableFuture<>(), new CompletableFuture<>());
+        outcomes.put(topic, subscription.ended());
+        ClientThreads.keepJvmAliveUntil(subscription.ended());
         ClientThreads.named("millrace-event-bus")
                 .newThread(() -> join(topic, subscription))
                 .start();
@@ -306,20 +417,45 @@ public final class EventBus implements AutoCloseable {
             }
             Futures.await(consumer.ready());
             subscription.dispatcher().setGrace(subscribeGrace); // A slow join must not use up the grace period.
-            Futures.onComplete(consumer.processAsync(subscription.dispatcher()), done -> remove(topic), failure -> {
-                LOG.error("The subscription of '{}' to topic '{}' has stopped", service, topic, failure);
-                remove(topic);
-                onFailure.accept(topic, failure);
-            });
+            Futures.onComplete(
+                    consumer.processAsync(subscription.dispatcher()),
+                    done -> {
+                        remove(topic);
+                        end(topic, subscription, null);
+                    },
+                    failure -> {
+                        LOG.error("The subscription of '{}' to topic '{}' has stopped", service, topic, failure);
+                        remove(topic);
+                        end(topic, subscription, failure);
+                    });
             subscription.live().complete(null);
         } catch (RuntimeException e) {
-
             remove(topic);
             subscription.live().completeExceptionally(e);
             MillraceException failure = Futures.unwrap(e);
             if (failure.errorCode() != ErrorCode.CLOSED) {
                 LOG.error("Cannot subscribe '{}' to topic '{}': {}", service, topic, e.getMessage());
+                end(topic, subscription, failure);
+            } else {
+                end(topic, subscription, null);
+            }
+        }
+    }
+
+    /** Reports the end of a subscription. The listener runs first, because it may subscribe again. */
+    private void end(String topic, Subscription subscription, @Nullable MillraceException failure) {
+        try {
+            if (failure != null) {
                 onFailure.accept(topic, failure);
+            }
+        } finally {
+            synchronized (lock) {
+                if (failure == null) {
+                    subscription.ended().complete(null);
+                } else {
+                    subscription.ended().completeExceptionally(failure);
+                }
+                lock.notifyAll();
             }
         }
     }
@@ -414,7 +550,10 @@ public final class EventBus implements AutoCloseable {
         }
 
         /**
-         * Sets the CloudEvents type of a class, for publishing and subscribing. The default is the class's simple name.
+         * Sets the CloudEvents type of a class, for publishing and subscribing. By default, the type is the class's
+         * simple name, and events also carry its enclosing classes, which must match. A name that is set here replaces
+         * both: {@code Cancelled} receives {@code Order.Cancelled} and {@code Coupon.Cancelled}, whereas
+         * {@code Order.Cancelled} receives only the first.
          *
          * @param type a concrete class
          * @param name for example {@code com.example.order.paid}
@@ -486,6 +625,7 @@ public final class EventBus implements AutoCloseable {
          * Creates the bus.
          *
          * @return the bus, which the caller must close
+         * @throws IllegalArgumentException if two classes with the same name are routed to one topic
          */
         public EventBus build() {
             return new EventBus(this);

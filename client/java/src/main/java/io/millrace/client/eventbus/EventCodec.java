@@ -13,6 +13,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.time.format.DateTimeParseException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicLong;
@@ -21,6 +22,7 @@ import java.util.concurrent.atomic.AtomicLong;
 final class EventCodec {
     private static final Header SPEC_VERSION = header("ce_specversion", "1.0");
     private static final Header CONTENT_TYPE = header("content-type", "application/json");
+    private static final String QUALIFIED_TYPE = "ce_qualifiedtype";
     private static final int ATTRIBUTE_BYTES_MAX = 4096;
 
     private final JsonSerde<Object> json;
@@ -36,23 +38,27 @@ final class EventCodec {
         this.source = header("ce_source", "/" + URLEncoder.encode(service, StandardCharsets.UTF_8));
     }
 
-    ProducerRecord encode(String topic, String type, String aggregateId, Object event) {
+    ProducerRecord encode(String topic, EventName name, String aggregateId, Object event) {
         Instant now = Instant.now();
         Bytes key = Bytes.utf8(aggregateId);
-        List<Header> headers = List.of(
+        List<Header> headers = new ArrayList<>(List.of(
                 SPEC_VERSION,
                 CONTENT_TYPE,
                 source,
                 header("ce_id", idPrefix + sequence.incrementAndGet()),
-                header("ce_type", type),
+                header("ce_type", name.type()),
                 header("ce_time", now.toString()),
-                new Header("ce_subject", key));
+                new Header("ce_subject", key)));
+        if (name.qualifiedType() != null) {
+            headers.add(header(QUALIFIED_TYPE, name.qualifiedType()));
+        }
         return new ProducerRecord(topic, null, key, json.serialize(topic, event), now.toEpochMilli(), headers);
     }
 
     /** Returns the name of the event's type. Throws {@link SerializationException} if the record has none. */
-    static String type(ConsumerRecord record) {
-        return required(record, "ce_type");
+    static EventName name(ConsumerRecord record) {
+        return new EventName(
+                required(record, "ce_type"), Header.lastText(record.headers(), QUALIFIED_TYPE, ATTRIBUTE_BYTES_MAX));
     }
 
     /** Throws {@link SerializationException} if the attributes or the data are invalid. */
@@ -67,7 +73,7 @@ final class EventCodec {
         return new Envelope<>(
                 required(record, "ce_id"),
                 required(record, "ce_source"),
-                type(record),
+                required(record, "ce_type"),
                 key == null ? null : key.toUtf8(),
                 time(record),
                 message.deliveryCount(),

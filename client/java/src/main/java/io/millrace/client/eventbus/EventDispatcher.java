@@ -6,8 +6,11 @@ import io.millrace.client.serialization.Deserializer;
 import io.millrace.client.serialization.SerializationException;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
@@ -17,6 +20,7 @@ import org.slf4j.LoggerFactory;
 /** The handlers of one topic, by event type. They share one consumer, which keeps the order across types. Thread-safe. */
 final class EventDispatcher implements MessageHandler {
     private static final Logger LOG = LoggerFactory.getLogger(EventDispatcher.class);
+    private static final int LOGGED_NAMES_MAX = 100;
 
     record Binding<T>(Deserializer<? extends T> deserializer, EventHandler<Envelope<T>> handler) {}
 
@@ -27,27 +31,42 @@ final class EventDispatcher implements MessageHandler {
         final LongAdder handlerNanos = new LongAdder();
         final LongAdder malformed = new LongAdder();
         final LongAdder unhandled = new LongAdder();
+        final LongAdder ignored = new LongAdder();
     }
 
-    private final Map<String, Binding<?>> bindings = new HashMap<>();
+    private final Map<Class<?>, Binding<?>> bindings = new HashMap<>();
+    private final Set<String> loggedNames = new HashSet<>();
+    private final EventTypes types;
     private final Counters counters;
     private long graceEndNanos;
+    private boolean ignoresUnknownTypes;
 
-    EventDispatcher(Counters counters) {
+    EventDispatcher(EventTypes types, Counters counters) {
+        this.types = types;
         this.counters = counters;
     }
 
-    /** Adds all of the bindings or none, and restarts the grace period. */
-    synchronized void add(Map<String, Binding<?>> added, Duration grace) {
-        for (String type : added.keySet()) {
+    /** Adds all of the bindings or none, and restarts the grace period. Their classes must be among the types. */
+    synchronized void add(Map<Class<?>, Binding<?>> added, Duration grace) {
+        if (ignoresUnknownTypes) {
+            throw new IllegalStateException("Cannot add a handler, because its events may already have been skipped."
+                    + " Call ignoreUnknownTypes after the topic's last subscribe");
+        }
+        for (Class<?> type : added.keySet()) {
             if (bindings.containsKey(type)) {
                 throw new IllegalStateException(
-                        "Event type '" + type
+                        "Event type '" + types.nameOf(type)
                                 + "' already has a handler on this topic. For a second handler, use a bus with another service name");
             }
         }
         bindings.putAll(added);
         setGrace(grace);
+    }
+
+    /** Declares the bindings complete. Events without one are then acknowledged, including those that are waiting. */
+    synchronized void ignoreUnknownTypes() {
+        ignoresUnknownTypes = true;
+        notifyAll();
     }
 
     /** Sets how long from now events may wait for a handler. */
@@ -58,27 +77,71 @@ final class EventDispatcher implements MessageHandler {
 
     @Override
     public void handle(QueueMessage message) throws Exception {
-        String type;
+        Binding<?> binding;
         try {
-            type = EventCodec.type(message.record());
+            binding = awaitBinding(EventCodec.name(message.record()));
         } catch (SerializationException e) {
             reject(message, e);
             return;
         }
-        Binding<?> binding = awaitBinding(type);
-        if (binding == null) {
-            // Retry instead of rejecting, because a newer instance of the service may know the type.
-            counters.unhandled.increment();
-            throw new IllegalStateException("No handler is subscribed for event type '" + type + "'");
+        if (binding != null) {
+            dispatch(message, binding);
         }
-        dispatch(message, binding);
     }
 
-    private synchronized @Nullable Binding<?> awaitBinding(String type) throws InterruptedException {
-        while (!bindings.containsKey(type) && graceEndNanos - System.nanoTime() > 0) {
+    /**
+     * Returns the binding for an event, or null if the event is ignored.
+     *
+     * @throws SerializationException if the name is ambiguous
+     * @throws IllegalStateException if the grace period ends without a binding
+     */
+    private synchronized @Nullable Binding<?> awaitBinding(EventName name) throws InterruptedException {
+        Binding<?> binding = find(name);
+        while (binding == null && !ignoresUnknownTypes && graceEndNanos - System.nanoTime() > 0) {
             TimeUnit.NANOSECONDS.timedWait(this, graceEndNanos - System.nanoTime());
+            binding = find(name);
         }
-        return bindings.get(type);
+        if (binding != null) {
+            return binding;
+        }
+        warnOfSimilarNames(name);
+        if (ignoresUnknownTypes) {
+            counters.ignored.increment();
+            return null;
+        }
+        // Retry instead of rejecting, because a newer instance of the service may know the type.
+        counters.unhandled.increment();
+        throw new IllegalStateException(
+                "No handler is subscribed for event type '" + name + "'. Subscribe to it, or call ignoreUnknownTypes");
+    }
+
+    private @Nullable Binding<?> find(EventName name) {
+        List<Class<?>> candidates = types.matching(name);
+        if (candidates.size() > 1 && candidates.stream().anyMatch(bindings::containsKey)) {
+            throw new SerializationException(
+                    "The event type '" + name + "' is ambiguous: it matches "
+                            + candidates.stream().map(types::nameOf).toList()
+                            + ". Rename the classes that it does not mean with Builder.typeName",
+                    null);
+        }
+        return candidates.isEmpty() ? null : bindings.get(candidates.get(0));
+    }
+
+    /** Warns once for each name, because the publisher may have declared the same type in another enclosing class. */
+    private void warnOfSimilarNames(EventName name) {
+        for (Class<?> similar : types.matching(new EventName(name.type(), null))) {
+            if (bindings.containsKey(similar)
+                    && loggedNames.size() < LOGGED_NAMES_MAX
+                    && loggedNames.add(name.toString())) {
+                LOG.warn(
+                        "Events of type '{}' are not passed to the handler of '{}', because the enclosing classes differ."
+                                + " If both are the same type, call Builder.typeName({}.class, \"{}\")",
+                        name,
+                        types.nameOf(similar),
+                        EventName.of(similar),
+                        name.type());
+            }
+        }
     }
 
     private <T> void dispatch(QueueMessage message, Binding<T> binding) throws Exception {

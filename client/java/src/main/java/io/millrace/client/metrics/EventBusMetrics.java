@@ -29,6 +29,7 @@ public final class EventBusMetrics implements MeterBinder, AutoCloseable {
         meters.counter(registry, "handler.failures", "Failed handler calls", ofStats(EventBusStats::handlerFailed));
         meters.counter(registry, "events.malformed", "Unreadable events", ofStats(EventBusStats::malformed));
         meters.counter(registry, "events.unhandled", "Deliveries without a handler", ofStats(EventBusStats::unhandled));
+        meters.counter(registry, "events.ignored", "Skipped events of unknown types", ofStats(EventBusStats::ignored));
         meters.gauge(registry, "topics.subscribed", "Subscribed topics", ofStats(EventBusStats::topics));
         meters.timer(
                 registry,
