@@ -43,7 +43,8 @@ import org.jspecify.annotations.Nullable;
  *  waiting   deadline                             no leader
  *  sent      response                             success or error, as the leader reports
  *  sent      "not leader"                         waiting
- *  sent      leader or its route was lost         waiting if retriable, otherwise outcome unknown
+ *  sent      the route to the leader was lost     waiting if retriable, otherwise outcome unknown
+ *  sent      the leader has changed               the same, but a write first waits briefly for its response
  *  sent      deadline                             outcome unknown for a write, no leader for a read
  * </pre>
  *
@@ -64,7 +65,10 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
 
     private record Retry(PartitionKey partition) implements Command {}
 
-    private enum DeadlineReached implements Command {
+    /** The end of the wait for a former leader's response, and the key of its timer. */
+private record ResponseOverdue(long attemptId) implements Command {}
+
+private enum DeadlineReached implements Command {
         INSTANCE
     }
 
@@ -181,7 +185,8 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
                 .onMessage(Replied.class, this::onReplied)
                 .onMessage(Changed.class, this::onChanged)
                 .onMessage(Retry.class, this::onRetry)
-                .onMessage(Cancel.class, this::onCancel)
+                .onMessage(ResponseOverdue.class, this::onResponseOverdue)
+.onMessage(Cancel.class, this::onCancel)
                 .onMessageEquals(DeadlineReached.INSTANCE, this::onDeadlineReached)
                 .build();
     }
@@ -343,11 +348,13 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         ActorRef<PartitionCommand> leader = readyLeader(message.partition());
         for (Pending request : List.copyOf(partitionQueue.requests.values())) {
             if (request.sentTo != null && (message.messagesLost() || !request.sentTo.equals(leader))) {
-                if (!request.isRetriable()) {
-                    fail(request, outcomeUnknown(request.call.target(), "the leader was lost"));
-                } else {
-                    backToWaiting(partitionQueue, request);
-                }
+                if (request.isRetriable()) {
+backToWaiting(partitionQueue, request);
+} else if (message.messagesLost()) {
+fail(request, outcomeUnknown(request.call.target(), "the leader was lost"));
+} else {
+awaitFormerLeader(request);
+}
             }
             if (request.sentTo == null && lacksRequiredLeader(request.call)) {
                 fail(request, noLeader(request.call));
@@ -357,7 +364,27 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         return this;
     }
 
-    private Behavior<Command> onRetry(Retry message) {
+    /**
+ * A leader that transfers its leadership responds to every write, but the news of its successor can arrive first.
+ * Failing the write at that moment would make routine leader balancing visible to clients that cannot retry.
+ */
+private void awaitFormerLeader(Pending request) {
+ResponseOverdue overdue = new ResponseOverdue(request.attemptId);
+if (!timers.isTimerActive(overdue)) {
+timers.startSingleTimer(overdue, Backoff.ELECTION.delay());
+}
+}
+
+private Behavior<Command> onResponseOverdue(ResponseOverdue message) {
+Pending request = pending.get(message.attemptId());
+if (request != null) {
+fail(request, outcomeUnknown(request.call.target(), "the leader was lost"));
+sendWaiting(request.call.target().key());
+}
+return this;
+}
+
+private Behavior<Command> onRetry(Retry message) {
         sendWaiting(message.partition());
         return this;
     }
@@ -445,7 +472,8 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
                         return;
                     }
                 } else if (!request.sentTo.equals(leader)) {
-                    return; // the old leader may still reject it, and it must then be resent first
+                    scheduleRetry(key);
+return; // the old leader may still reject it, and it must then be resent first
                 }
             }
             partitionQueue.leader = leader;
