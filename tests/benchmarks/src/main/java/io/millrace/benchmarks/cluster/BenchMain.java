@@ -397,7 +397,8 @@ public final class BenchMain implements Callable<Integer> {
                             "%s, run %d of %d, %-18s %s; compiler %.1f%%",
                             scenario, run, runs, system, summary(scenario, result), done.compilerPercent());
                 }
-                Collections.rotate(order, 1);
+                // Servers are slower after a pause. With a rotation, the same one of their clients would always run then.
+                Collections.reverse(order);
             }
         }
     }

@@ -57,6 +57,11 @@ final class FrameTracker {
         return unfinishedBytes;
     }
 
+    /** Returns the payload bytes that the current frame still lacks, or 0 if its header is incomplete. */
+    int missingBytes() {
+        return headerBytes == FRAME_HEADER_LENGTH ? remainingBytes : 0;
+    }
+
     private void readHeaderByte(int value) {
         if (headerBytes < TYPE_INDEX) {
             remainingBytes = (remainingBytes << Byte.SIZE) | value;

@@ -211,11 +211,22 @@ added.channel().config().setMessageSizeEstimator(FileSliceRegion.SIZE_ESTIMATOR)
         lastReadNanos = nowNanos();
         pingSent = false;
         boolean wasBetweenFrames = frames.unfinishedBytes() == 0;
-        if (frames.observe((ByteBuf) message) || wasBetweenFrames) {
+        ByteBuf input = (ByteBuf) message;
+        int missingBytes = frames.missingBytes();
+        if (frames.observe(input) || wasBetweenFrames) {
             frameStartNanos = lastReadNanos;
             frameCompleted = true;
         }
-        super.channelRead(current, message);
+        if (internalBuffer().isReadable() && missingBytes > 0 && missingBytes < input.readableBytes()) {
+            // The codec appends input to an unfinished frame by copying, so it first gets only the rest of that frame.
+            try {
+                super.channelRead(current, input.readRetainedSlice(missingBytes));
+            } catch (Exception e) {
+                input.release();
+                throw e;
+            }
+        }
+        super.channelRead(current, input);
     }
 
     @Override
