@@ -15,6 +15,7 @@ import io.millrace.node.error.ApiException;
 import io.millrace.node.error.ClusterError;
 import io.millrace.node.error.GroupError;
 import io.millrace.node.error.RequestError;
+import io.millrace.protocol.v1.LeasedMessages;
 import io.millrace.protocol.v1.QueueSubscribed;
 import io.millrace.protocol.v1.QueueSubscription;
 import io.millrace.protocol.v1.ReceiveRequest;
@@ -123,6 +124,11 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
         /** At least the number of messages that are unsent or being acquired. */
         private int credits;
 
+        /** The serialized size of all records that were sent. */
+        private long sentBytes;
+
+        private long totalBytesLimit = Long.MAX_VALUE;
+
         private boolean heartbeatInFlight;
         private boolean acquireInFlight;
         private long ticks;
@@ -166,6 +172,9 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
                     subscriber = new ShareSubscriber(given.getGroup(), id, given.getClientId(), given.getTopicsList());
                 }
                 credits = (int) Math.min(CREDITS_MAX, credits + Integer.toUnsignedLong(request.getCredits()));
+                if (request.hasTotalBytesLimit()) {
+                    totalBytesLimit = request.getTotalBytesLimit();
+                }
                 settlements.add(request);
             } catch (ApiException e) {
                 abort(e);
@@ -262,7 +271,9 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
                 phase = Phase.ACTIVE;
             }
             for (Delivery delivery : unsent) {
-                response.addMessages(ShareConversions.toProto(delivery));
+                LeasedMessages messages = ShareConversions.toProto(delivery);
+                response.addMessages(messages);
+                messages.getRecordsList().forEach(record -> sentBytes += record.getSerializedSize());
                 credits -= delivery.leases().size();
             }
             unsent = List.of();
@@ -284,7 +295,8 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
                         this::abort);
             }
             if (!isClosed(in)) {
-                if (credits > 0 && isAvailable(out) && !acquireInFlight && ticks >= nextAcquireTick) {
+                boolean hasCapacity = credits > 0 && sentBytes < totalBytesLimit;
+                if (hasCapacity && isAvailable(out) && !acquireInFlight && ticks >= nextAcquireTick) {
                     acquire(member);
                 }
             } else if (settlements.isSettled() && !heartbeatInFlight) {
@@ -301,7 +313,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
             heartbeatInFlight = true;
             send(
                     () -> {
-                        shares.requireTopics(member, caller);
+                        shares.requireAnyTopic(member, caller);
                         return shares.heartbeat(member, caller);
                     },
                     ready -> {
@@ -323,8 +335,9 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
 
         private void acquire(ShareSubscriber member) {
             acquireInFlight = true;
-            AcquireLimits limits = new AcquireLimits(
-                    List.of(), credits, Integer.MAX_VALUE, ACQUIRE_WAIT_MILLIS, /* wholeBatches= */ false);
+            int bytesMax = (int) Math.min(Integer.MAX_VALUE, totalBytesLimit - sentBytes);
+            AcquireLimits limits =
+                    new AcquireLimits(List.of(), credits, bytesMax, ACQUIRE_WAIT_MILLIS, /* wholeBatches= */ false);
             send(
                     () -> shares.acquire(member, limits, caller, reservation),
                     deliveries -> {

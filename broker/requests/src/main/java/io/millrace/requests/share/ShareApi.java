@@ -215,11 +215,12 @@ public final class ShareApi {
                 .isPresent();
     }
 
-    /** Checks that the member has topics, and that all of them exist. */
-    void requireTopics(ShareSubscriber member, RequestContext caller) {
-        requireSubscriber(member, caller);
-        check(!member.topics().isEmpty(), "topics", "must not be empty");
-        member.topics().forEach(backend.topics()::topic);
+    /** Checks that at least one of the member's topics exists. A stream without any would look like an empty queue. */
+    void requireAnyTopic(ShareSubscriber member, RequestContext caller) {
+        if (existingTopics(member, caller).isEmpty()) {
+            check(!member.topics().isEmpty(), "topics", "must not be empty");
+            member.topics().forEach(backend.topics()::topic);
+        }
     }
 
     private List<TopicMetadata> existingTopics(ShareSubscriber member, RequestContext caller) {
