@@ -59,7 +59,9 @@ final class QueueWorker<K, V> extends SourceWorker<LeasedMessage<K, V>> {
             output.add(List.of(
                     new LeasedMessage<>(settings.deserialize(message.record()), message, unsettled::decrementAndGet)));
         } catch (RecordDeserializationException e) {
-            var unused = message.reject(String.valueOf(e.getMessage())); // After a failure, it is delivered again.
+            // An Error does not prove that the record is malformed. After a failed settlement, it is delivered again.
+            String reason = String.valueOf(e.getMessage());
+            var unused = e.getCause() instanceof Error ? message.release(reason) : message.reject(reason);
         }
     }
 

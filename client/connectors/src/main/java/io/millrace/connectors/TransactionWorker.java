@@ -108,7 +108,7 @@ final class TransactionWorker extends SourceWorker<Transactional.Commit> impleme
         var batch = new TransactionInput(records, budget, this::isCancelled);
         SinkQueueWithCancel<List<ProducerRecord>> queue = processor()
                 .process(batch)
-                .groupedWithin(100, Duration.ofMillis(20))
+                .groupedWeightedWithin(1 << 20, 100, Producers::sizeOf, Duration.ofMillis(20))
                 .completionTimeout(transactional.settings().timeout())
                 .runWith(Sink.queue(), transactional.system());
         try {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.Done;
 import akka.stream.ActorAttributes;
+import akka.stream.Attributes;
 import akka.stream.RestartSettings;
 import akka.stream.Supervision;
 import akka.stream.javadsl.Keep;
@@ -16,7 +17,9 @@ import io.millrace.client.consumer.RecordDeserializationException;
 import io.millrace.client.consumer.TypedRecord;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
+import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueSettings;
+import io.millrace.client.serialization.Deserializer;
 import io.millrace.client.serialization.Serdes;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
@@ -29,6 +32,8 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class ConsumersTest extends StreamTestBase {
@@ -223,5 +228,69 @@ class ConsumersTest extends StreamTestBase {
         Await.until("the backlog is empty", () -> CLIENT.queueAdmin().describeGroup(group).partitions().stream()
                 .allMatch(one -> one.backlog() == 0));
         assertThat(read(input + ".dlq")).containsExactly("x");
+    }
+
+    @Test
+    void queueSourceRetriesAMessageWhoseDeserializerThrowsAnError() {
+        CLIENT.queueAdmin().alterGroup(group, Map.of("retry.backoff.ms", "1", "max.retries", "1"));
+        write(0, List.of("deep"));
+        Deserializer<String> overflowing = (topic, data) -> {
+            throw new StackOverflowError();
+        };
+        var source = SourceSettings.create(CLIENT, Serdes.string(), overflowing).withGroup(group);
+        var running = Consumers.queueSource(source, QueueSettings.DEFAULT, input)
+                .toMat(Sink.ignore(), DrainingControl::new)
+                .run(SYSTEM);
+
+        var letters = Await.until(
+                "there is a dead letter",
+                () -> CLIENT.queueAdmin().listDeadLetters(group, input, 1),
+                found -> !found.isEmpty());
+        assertThat(letters.get(0).retries()).isEqualTo(1);
+        join(running.drainAndShutdown());
+    }
+
+    @Test
+    void queueConsumersOfAClientShareOneLimitInBytes() {
+        write(0, Collections.nCopies(20, "x".repeat(500_000)));
+        var queues = Stream.generate(
+                        () -> CLIENT.queue(newName(), List.of(input), QueueSettings.DEFAULT.withPrefetch(256)))
+                .limit(8)
+                .toList();
+        try {
+            for (int i = 0; i < 20; i++) {
+                queues.get(0).receive(1, Await.TIMEOUT).get(0).ack().join();
+                assertThat(queues.get(0).stats().inFlight())
+                        .as("2 MiB and one message")
+                        .isLessThanOrEqualTo(5);
+            }
+        } finally {
+            queues.forEach(QueueConsumer::close);
+        }
+    }
+
+    @Test
+    void producerFlowHoldsFewLargeElementsForASlowStage() {
+        var large = ProducerRecord.of(output, Bytes.wrap(new byte[1_000_000]));
+        var entered = new AtomicInteger();
+        var results = Source.repeat(large)
+                .via(Producers.flow(CLIENT, ProducerSettings.DEFAULT.withBufferBytesMax(64 << 20), record -> {
+                    entered.incrementAndGet();
+                    return List.of(record);
+                }))
+                .runWith(
+                        Sink.<Producers.Result<ProducerRecord>>queue().withAttributes(Attributes.inputBuffer(1, 1)),
+                        SYSTEM);
+        try {
+            for (int taken = 1; taken <= 10; taken++) {
+                join(results.pull());
+                Await.until("the flow is idle", () -> highWatermark(output) == entered.get() || entered.get() > 55);
+                assertThat(entered.get() - taken)
+                        .as("20 MiB and Akka's buffers")
+                        .isLessThan(45);
+            }
+        } finally {
+            results.cancel();
+        }
     }
 }

@@ -47,6 +47,7 @@ import io.millrace.client.internal.queue.DefaultQueueConsumer;
 import io.millrace.client.internal.scheduler.DefaultScheduler;
 import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.client.internal.util.ClientThreads;
+import io.millrace.client.internal.util.CloseDeadline;
 import io.millrace.client.internal.util.SystemTimers;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.producer.PartitionImporter;
@@ -74,6 +75,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
@@ -100,6 +102,7 @@ public final class MillraceClient implements AutoCloseable {
     private final long roleVersion;
     private final DefaultScheduler scheduler;
     private final Runnable onClose;
+    private final Object queueBufferLock = new Object();
     /** The open producers and consumers, which {@link #close} closes. */
     private final Set<DefaultProducer> producers = ConcurrentHashMap.newKeySet();
 
@@ -310,7 +313,7 @@ public final class MillraceClient implements AutoCloseable {
      * Creates a queue consumer of one topic with {@link QueueSettings#DEFAULT}.
      *
      * @param group the share group, which is created if it does not exist
-     * @param topic an existing topic
+     * @param topic the topic, which may be created later
      * @return a consumer, which joins the group in the background
      */
     public QueueConsumer queue(String group, String topic) {
@@ -321,7 +324,7 @@ public final class MillraceClient implements AutoCloseable {
      * Creates a queue consumer. The client holds the consumer until one of the two is closed.
      *
      * @param group the share group, which is created if it does not exist
-     * @param topics 1 to 100 existing topics
+     * @param topics 1 to 100 topics; one that does not exist is skipped until it is created
      * @param queueSettings the consumer's settings
      * @return a consumer, which joins the group in the background
      * @throws IllegalArgumentException if the group's name or the list is empty
@@ -330,8 +333,19 @@ public final class MillraceClient implements AutoCloseable {
         DefaultQueueConsumer queue =
                 DefaultQueueConsumer.open(group, topics, queueSettings, settings, caller, timers, random);
         queues.add(queue);
-        queue.whenClosed(() -> queues.remove(queue));
+        shareQueueBuffer();
+        queue.whenClosed(() -> {
+            queues.remove(queue);
+            shareQueueBuffer();
+        });
         return queue;
+    }
+
+    private void shareQueueBuffer() {
+        synchronized (queueBufferLock) {
+            List<DefaultQueueConsumer> open = List.copyOf(queues);
+            open.forEach(queue -> queue.shareBuffer(open.size()));
+        }
     }
 
     /**
@@ -473,28 +487,41 @@ public final class MillraceClient implements AutoCloseable {
     }
 
     /**
-     * Closes the consumers, then the producers, then the connections. The producers first wait until their records are
-     * acknowledged or have failed. Open transactions are aborted. Other calls in progress fail with CLOSED.
+     * Closes the client like {@link #close(Duration)}, within its {@linkplain Builder#shutdownTimeout shutdownTimeout}.
      *
      * @throws IllegalStateException if called from a send callback or a record handler
      */
     @Override
     public void close() {
+        close(settings.shutdownTimeout());
+    }
+
+    /**
+     * Closes the consumers, then the producers, then the connections. The producers first wait until their records are
+     * acknowledged or have failed. Open transactions are aborted. Other calls in progress fail with CLOSED, and so do
+     * the records that are unacknowledged at the timeout.
+     *
+     * @param timeout the maximum time for all steps together; running handlers are interrupted after two thirds of it
+     * @throws IllegalStateException if called from a send callback or a record handler
+     */
+    public void close(Duration timeout) {
+        CloseDeadline deadline = CloseDeadline.after(timeout);
         consumers.forEach(DefaultConsumer::checkNotInHandler);
         queues.forEach(DefaultQueueConsumer::checkNotInHandler);
         producers.forEach(DefaultProducer::checkNotInCallback);
         processors.forEach(DefaultTransactionalProcessor::checkNotInHandler);
         transactionalProducers.forEach(DefaultTransactionalProducer::checkNotInCallback);
         List<Runnable> steps = new ArrayList<>();
-        queues.forEach(DefaultQueueConsumer::beginClose);
+        queues.forEach(queue -> queue.beginClose(deadline));
+        consumers.forEach(consumer -> consumer.beginClose(deadline));
+        scheduler.stopChecks();
         processors.forEach(DefaultTransactionalProcessor::stop);
-        queues.forEach(queue -> steps.add(queue::close));
-        steps.add(scheduler::closeProducers);
-        processors.forEach(processor -> steps.add(processor::close));
-        transactionalProducers.forEach(producer -> steps.add(producer::close));
-        steps.add(() -> consumers.forEach(DefaultConsumer::beginClose));
-        consumers.forEach(consumer -> steps.add(consumer::close));
-        producers.forEach(producer -> steps.add(producer::close));
+        queues.forEach(queue -> steps.add(() -> queue.close(deadline)));
+        steps.add(() -> scheduler.closeProducers(deadline));
+        processors.forEach(processor -> steps.add(() -> processor.close(deadline)));
+        transactionalProducers.forEach(producer -> steps.add(() -> producer.close(deadline.remaining())));
+        consumers.forEach(consumer -> steps.add(() -> consumer.close(deadline)));
+        producers.forEach(producer -> steps.add(() -> producer.close(deadline)));
         steps.add(caller::close);
         steps.add(connections::close);
         steps.add(onClose);
@@ -603,9 +630,9 @@ public final class MillraceClient implements AutoCloseable {
         }
 
         /**
-         * Sets how long closing waits for a running handler of {@code forEach}, a transactional processor or a
-         * half-message checker. The handler is then interrupted, and its records are delivered again. The default is 30
-         * seconds. Queue consumers use {@link QueueSettings#shutdownTimeout} instead.
+         * Sets how long {@code close()} may take, for the client and for its producers and consumers. A running handler
+         * is interrupted after two thirds of this time, and its records are delivered again. The default is 30 seconds.
+         * A queue consumer that is closed on its own uses {@link QueueSettings#shutdownTimeout} instead.
          *
          * @param newShutdownTimeout a positive duration
          * @return this builder
@@ -760,7 +787,7 @@ public final class MillraceClient implements AutoCloseable {
                     clientId,
                     shutdownTimeout);
             // The pool is unbounded, so that a callback that waits for another call cannot block that call.
-            ExecutorService executor = ClientThreads.pool();
+            ThreadPoolExecutor executor = ClientThreads.pool();
             ClientSecurity security = ClientSecurity.of(tls, credentials, executor);
             SystemTimers timers = new SystemTimers(executor);
             ClusterIdPin pin = new ClusterIdPin(clusterId, roleVersion);
@@ -776,7 +803,8 @@ public final class MillraceClient implements AutoCloseable {
                     new Random(),
                     () -> {
                         timers.close();
-                        executor.shutdown();
+                        // End the idle threads. shutdown() would reject the tasks with which gRPC ends its calls.
+                        executor.setKeepAliveTime(0, TimeUnit.NANOSECONDS);
                     });
         }
 

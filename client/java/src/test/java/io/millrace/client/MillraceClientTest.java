@@ -10,6 +10,7 @@ import io.millrace.client.admin.NewTopic;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.FetchedRecords;
 import io.millrace.client.consumer.OffsetRange;
 import io.millrace.client.consumer.PartitionReader;
@@ -20,6 +21,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -240,6 +242,19 @@ class MillraceClientTest {
         fixture.client.partitions("orders");
         fixture.client.close();
         assertThat(failureOf(waiting).errorCode()).isEqualTo(ErrorCode.CLOSED);
+    }
+
+    /** gRPC ends its calls on the client's executor after its channel is shut down, and logs a rejected task. */
+    @Test
+    void executorAcceptsTasksAfterClosingButKeepsNoThread() {
+        var client = MillraceClient.builder().bootstrap(cluster.bootstrap()).build();
+        var consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup("g"));
+        client.close();
+        var thread = new CompletableFuture<Thread>();
+        consumer.commitAsync((offsets, failure) -> thread.complete(Thread.currentThread()));
+
+        assertThat(thread.join().getName()).startsWith("millrace-client");
+        Await.until("the thread has ended", () -> !thread.join().isAlive());
     }
 
     @Test

@@ -107,7 +107,8 @@ class ProducerApiTest {
             });
             entered.join();
 
-            assertThatThrownBy(producer::close).hasMessageContaining("callbacks have not finished");
+            producer.close();
+            assertThat(client.openProducers()).isZero();
         } finally {
             released.complete(true);
         }

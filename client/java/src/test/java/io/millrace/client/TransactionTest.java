@@ -32,6 +32,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
@@ -162,6 +163,24 @@ class TransactionTest {
                 () -> producer.sendOffsets(Map.of(INPUT, new OffsetAndMetadata(0)), new GroupMetadata("g", "gone", 1)),
                 ErrorCode.UNKNOWN_MEMBER);
         assertFails(producer::commitTransaction, ErrorCode.TRANSACTION_ABORTABLE);
+    }
+
+    @Test
+    void closeEndsACommitThatWaitsForItsRecords() throws InterruptedException {
+        HeldProduce held = new HeldProduce();
+        cluster.nextProduce(held);
+        producer.beginTransaction();
+        send(producer, "unacknowledged");
+        held.awaitArrival();
+        var commit = new FutureTask<>(producer::commitTransaction, true);
+        Thread committer = new Thread(commit);
+        committer.start();
+        Await.until("the commit waits", () -> committer.getState() == Thread.State.WAITING);
+
+        assertThat(producer.close(Duration.ZERO)).isFalse();
+        assertThatThrownBy(commit::get).hasMessageContaining("closed");
+        assertThat(coordinator.log()).containsExactly("begin");
+        held.release();
     }
 
     @Test

@@ -132,8 +132,11 @@ class TypedClientsTest {
         };
         TypedConsumer<String, String> consumer = fixture.client.newConsumer(GROUP, Serdes.string(), overflowing);
         consumer.unwrap().assign(List.of(FIRST));
-        assertThatThrownBy(() -> consumer.poll(Duration.ofSeconds(20))).isInstanceOf(StackOverflowError.class);
-        assertThat(consumer.unwrap().position(FIRST)).hasValue(0);
+        assertThat(consumer.poll(Duration.ofSeconds(20))).hasSize(1);
+        assertThatThrownBy(() -> consumer.poll(Duration.ofSeconds(20)))
+                .isInstanceOf(RecordDeserializationException.class)
+                .hasCauseInstanceOf(StackOverflowError.class);
+        assertThat(consumer.unwrap().position(FIRST)).hasValue(1);
     }
 
     private TypedConsumer<String, Integer> subscribe() {

@@ -11,6 +11,7 @@ import io.cloudevents.kafka.CloudEventSerializer;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.Credentials;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.eventbus.Envelope;
@@ -203,19 +204,42 @@ class EventBusTest {
     }
 
     @Test
-    void stoppedSubscriptionIsReportedAndCanBeRestarted() throws Exception {
-        // Other workers can get the event again until the subscription has stopped.
-        client.queueAdmin().alterGroup(name, Map.of("max.retries", "100"));
-        CompletableFuture<MillraceException> failure = new CompletableFuture<>();
-        try (EventBus bus =
-                builder().onFailure((topic, e) -> failure.complete(e)).build()) {
+    void eventThatCausesAnErrorBecomesADeadLetter() {
+        try (EventBus bus = builder().build()) {
             bus.subscribe(name, Paid.class, paid -> {
-                        throw new LinkageError("fatal");
+                        throw new StackOverflowError();
                     })
                     .join();
             bus.publish(PAID);
-            assertThat(failure.get()).hasMessageContaining("fatal");
+            assertDeadLetters("StackOverflowError");
+            assertThat(bus.stats().handlerFailed()).isEqualTo(2);
+        }
+    }
+
+    @Test
+    void stoppedSubscriptionIsReportedAndCanBeRestarted() throws Exception {
+        Principal user = Principal.user(name);
+        List<Acl> acls = List.of(
+                Acl.allow(user, Operation.READ, Resource.topic(name)),
+                Acl.allow(user, Operation.READ, Resource.group(name)));
+        client.queueAdmin().alterGroup(name, Map.of("ordering", "key"));
+        client.security().createUser(name, "a-test-password");
+        client.security().createAcls(acls);
+        cluster.awaitMetadata();
+        CompletableFuture<MillraceException> failure = new CompletableFuture<>();
+        try (MillraceClient reader = cluster.client(new Credentials.Password(name, "a-test-password"));
+                EventBus publisher = builder().build();
+                EventBus bus = EventBus.builder(reader, name)
+                        .onFailure((topic, e) -> failure.complete(e))
+                        .build()) {
+            bus.subscribe(name, Paid.class, paid -> {}).join();
+            client.security().deleteAcls(acls);
+            assertThat(failure.get().errorCode()).isEqualTo(ErrorCode.NOT_AUTHORIZED);
             assertThat(bus.stats().topics()).isZero();
+
+            client.security().createAcls(acls);
+            cluster.awaitMetadata();
+            publisher.publish(PAID);
             bus.subscribe(name, Paid.class, handled::add).join();
             assertThat(handled.take()).isEqualTo(PAID);
         }

@@ -5,6 +5,8 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.NewTopic;
 import io.millrace.client.admin.TopicDescription;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.GroupSettings;
@@ -127,15 +129,34 @@ public final class Topology {
         return transactions.process(
                 new SourceSettings<>(client, Serdes.bytes(), Serdes.bytes(), consumer),
                 List.copyOf(plans.keySet()),
-                () -> new TopologyProcessor(this, client, createTopics(client.admin()), stateBytesMax));
+                () -> new TopologyProcessor(this, client, stateBytesMax));
     }
 
-    /** Returns the input topics and the internal topics by name. */
-    private Map<String, TopicDescription> createTopics(Admin admin) {
-        Map<String, TopicDescription> known = new HashMap<>();
-        plans.keySet().stream()
-                .filter(name -> !internalTopics.containsKey(name))
-                .forEach(name -> known.put(name, admin.describeTopic(name)));
+    /** Returns the input topics that exist. Throws UNKNOWN_TOPIC if there is none. */
+    private Map<String, TopicDescription> describeInputs(Admin admin) {
+        Map<String, TopicDescription> inputs = new HashMap<>();
+        MillraceException missing = null;
+        for (String name : plans.keySet()) {
+            try {
+                if (!internalTopics.containsKey(name)) {
+                    inputs.put(name, admin.describeTopic(name));
+                }
+            } catch (MillraceException e) {
+                if (e.errorCode() != ErrorCode.UNKNOWN_TOPIC) {
+                    throw e;
+                }
+                missing = e;
+            }
+        }
+        if (missing != null && inputs.isEmpty()) {
+            throw missing;
+        }
+        return inputs;
+    }
+
+    /** Creates the internal topics of the inputs that exist, and returns both by name. */
+    Map<String, TopicDescription> createTopics(Admin admin) {
+        Map<String, TopicDescription> known = describeInputs(admin);
         admin.createTopicIfAbsent(new NewTopic(
                 rejectedTopic(),
                 1,
@@ -144,7 +165,10 @@ public final class Topology {
                         .max()
                         .orElseThrow()));
         internalTopics.forEach((name, internal) -> {
-            TopicDescription input = Objects.requireNonNull(known.get(internal.input()));
+            TopicDescription input = known.get(internal.input());
+            if (input == null) {
+                return;
+            }
             int partitions = input.partitions().size();
             // These override the broker's defaults. Deduplication would drop repeated events.
             TopicDescription topic = admin.createTopicIfAbsent(new NewTopic(name, partitions, input.replicationFactor())

@@ -40,9 +40,8 @@ final class TopologyProcessor implements Transactional.Processor {
     private final Map<String, TopicDescription> topics;
     private long lastReadNanos = System.nanoTime();
 
-    TopologyProcessor(
-            Topology topology, MillraceClient client, Map<String, TopicDescription> topics, long stateBytesMax) {
-        this.topics = topics;
+    TopologyProcessor(Topology topology, MillraceClient client, long stateBytesMax) {
+        this.topics = topology.createTopics(client.admin());
         this.topology = topology;
         this.client = client;
         this.stateBytesMax = stateBytesMax;
@@ -83,15 +82,22 @@ final class TopologyProcessor implements Transactional.Processor {
         return group;
     }
 
+    private int partitionCount(String topic) {
+        if (!topics.containsKey(topic)) { // Its input did not exist at the start.
+            TopicDescription description = client.admin().describeTopic(topic);
+            topology.createTopics(client.admin()).forEach(topics::putIfAbsent);
+            return description.partitions().size();
+        }
+        return topics.get(topic).partitions().size();
+    }
+
     private Task taskOf(TopicPartition partition, BooleanSupplier isCancelled) {
         return tasks.computeIfAbsent(
                 partition,
                 added -> new Task(
                         topology,
                         added,
-                        Objects.requireNonNull(topics.get(added.topic()))
-                                .partitions()
-                                .size(),
+                        partitionCount(added.topic()),
                         (aggregation, store) ->
                                 restore(store, client.reader(aggregation.changelog, added.partition()), isCancelled)));
     }

@@ -104,27 +104,28 @@ enum Receiver {
         assertThat(results.join()).hasOnlyElementsOfType(SendResult.Written.class);
     }
 
-    /** Subscribes to a topic, in the group of the same name. */
+    /** Subscribes to topics, in the group that has the name of the first. A checker has only that topic. */
     @SuppressWarnings("NullAway") // It loses the annotation of a topology's key when it infers a function's type.
-    Running start(MillraceClient client, String topic, Duration shutdownTimeout, IntConsumer handler) {
+    Running start(MillraceClient client, List<String> names, Duration shutdownTimeout, IntConsumer handler) {
+        String topic = names.get(0);
         var group = ConsumerSettings.DEFAULT.withGroup(topic);
         var queue = QueueSettings.DEFAULT.withShutdownTimeout(shutdownTimeout).withPrefetch(20);
         var source =
                 SourceSettings.create(client, Serdes.string(), Serdes.string()).withConsumer(group);
-        var topics = Subscription.topics(topic);
+        var topics = Subscription.topics(names.toArray(String[]::new));
         var output = ProducerRecord.of("output", Bytes.utf8(topic));
         String transactionalId = UUID.randomUUID().toString();
         return switch (this) {
-            case POLL -> poll(client.newConsumer(group.withPollRecordsMax(10)), topic, shutdownTimeout, handler);
+            case POLL -> poll(client.newConsumer(group.withPollRecordsMax(10)), names, shutdownTimeout, handler);
             case FOR_EACH -> {
                 Consumer consumer = client.newConsumer(group);
-                consumer.subscribe(topic);
+                consumer.subscribe(names);
                 yield new Running(
                         async(() -> consumer.forEach(record -> handler.accept(number(record.value())))),
                         consumer::close);
             }
             case QUEUE -> {
-                var consumer = client.queue(topic, List.of(topic), queue);
+                var consumer = client.queue(topic, names, queue);
                 yield new Running(
                         consumer.processAsync(message ->
                                 handler.accept(number(message.record().value()))),
@@ -136,11 +137,13 @@ enum Receiver {
                         .queueSettings(queue)
                         .onFailure((failed, error) -> ended.completeExceptionally(error))
                         .build();
-                var unused = bus.subscribe(topic, Event.class, event -> handler.accept(event.number()));
+                for (String name : names) {
+                    var unused = bus.subscribe(name, Event.class, event -> handler.accept(event.number()));
+                }
                 yield new Running(ended, bus::close);
             }
             case EXACTLY_ONCE -> {
-                var processor = client.transactionalProcessor(transactionalId, group, List.of(topic), TRANSACTIONS);
+                var processor = client.transactionalProcessor(transactionalId, group, names, TRANSACTIONS);
                 yield new Running(
                         async(() -> processor.run((records, transaction) -> records.forEach(record -> {
                             handler.accept(number(record.value()));
@@ -175,18 +178,20 @@ enum Receiver {
                         shutdownTimeout);
             case QUEUE_SOURCE ->
                 run(
-                        Consumers.queueSource(source, queue, topic)
+                        Consumers.queueSource(source, queue, names.toArray(String[]::new))
                                 .mapAsync(1, message -> handle(handler, message.record(), message)),
                         Committer.ackSink(),
                         shutdownTimeout);
             case TOPOLOGY -> {
                 Topology topology = new Topology(topic);
-                topology.stream(topic, Serdes.bytes(), Serdes.bytes())
-                        .filter((key, value) -> {
-                            handler.accept(number(Bytes.wrap(value)));
-                            return true;
-                        })
-                        .to("output", Serdes.bytes());
+                for (String name : names) {
+                    topology.stream(name, Serdes.bytes(), Serdes.bytes())
+                            .filter((key, value) -> {
+                                handler.accept(number(Bytes.wrap(value)));
+                                return true;
+                            })
+                            .to("output", Serdes.bytes());
+                }
                 yield run(
                         topology.source(client, new Transactional(SYSTEM, transactionalId, TRANSACTIONS), group),
                         Sink.ignore(),
@@ -196,16 +201,16 @@ enum Receiver {
                 var flow = Flow.<TypedRecord<String, String>>create()
                         .mapAsync(1, record -> handle(handler, record, output));
                 yield run(
-                        new Transactional(SYSTEM, transactionalId, TRANSACTIONS).flow(source, List.of(topic), flow),
+                        new Transactional(SYSTEM, transactionalId, TRANSACTIONS).flow(source, names, flow),
                         Sink.ignore(),
                         shutdownTimeout);
             }
         };
     }
 
-    private static Running poll(Consumer consumer, String topic, Duration shutdownTimeout, IntConsumer handler) {
+    private static Running poll(Consumer consumer, List<String> names, Duration shutdownTimeout, IntConsumer handler) {
         AtomicBoolean running = new AtomicBoolean(true);
-        consumer.subscribe(topic);
+        consumer.subscribe(names);
         CompletableFuture<?> loop = async(() -> {
             while (running.get()) {
                 for (var record : consumer.poll(Duration.ofMillis(200))) {

@@ -3,6 +3,9 @@ package io.millrace.connectors.contract;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.ProducerSettings;
+import io.millrace.protocol.Bytes;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.time.Duration;
@@ -77,19 +80,32 @@ class ReceiverContractTest {
 
     @TestFactory
     Stream<DynamicTest> failedMessageIsDeliveredAgain() {
+        return deliversAgainAfter(() -> {
+            throw new IllegalStateException("injected by the test");
+        });
+    }
+
+    @TestFactory
+    Stream<DynamicTest> errorInAHandlerCountsAsAnException() {
+        return deliversAgainAfter(() -> {
+            throw new StackOverflowError("injected by the test");
+        });
+    }
+
+    private Stream<DynamicTest> deliversAgainAfter(Runnable failure) {
         return finish(app -> {
             app.send(10);
             AtomicBoolean hasFailed = new AtomicBoolean();
             var first = app.start(number -> {
                 if (number == 5 && !hasFailed.getAndSet(true)) {
-                    throw new IllegalStateException("the database is down");
+                    failure.run();
                 }
             });
             if (!app.receiver.retriesFailedMessages()) {
                 assertThat(first.ended())
                         .failsWithin(Await.TIMEOUT)
                         .withThrowableThat()
-                        .withMessageContaining("the database is down");
+                        .withStackTraceContaining("injected by the test");
                 first.closer().run();
                 app.start(number -> {});
             }
@@ -188,6 +204,59 @@ class ReceiverContractTest {
         });
     }
 
+    @TestFactory
+    Stream<DynamicTest> missingTopicDoesNotStopTheOthers() {
+        return finish(app -> {
+            String other = app.topic + "-other";
+            app.topics.add(other);
+            app.send(10);
+            app.start(number -> {});
+            app.awaitAllHandled();
+            if (app.receiver != Receiver.HALF_MESSAGE_CHECKER) {
+                SENDER.admin().createTopic(other, 2, 1);
+                app.send(other, 10);
+                app.awaitAllHandled();
+                SENDER.admin().deleteTopic(other);
+                app.send(10);
+                app.awaitAllHandled();
+            }
+        });
+    }
+
+    /** Calls and records have no timeout of their own here, so only the deadline can end the closing. */
+    @TestFactory
+    Stream<DynamicTest> closeDuringAnOutageEndsAtItsDeadline() {
+        var isDown = new CompletableFuture<Boolean>();
+        step(app -> {
+            app.send(10);
+            app.callTimeout = Duration.ofHours(1);
+            app.shutdownTimeout = Duration.ofSeconds(1);
+            var entered = new CompletableFuture<Integer>();
+            app.start(number -> {
+                entered.complete(number);
+                isDown.join();
+            });
+            entered.join();
+        });
+        CLUSTER.stopBroker(1);
+        isDown.complete(true);
+        try {
+            return finish(app -> {
+                MillraceClient client = app.clients.get(0);
+                var unsent = client.newProducer(ProducerSettings.DEFAULT.withDeliveryTimeout(app.callTimeout))
+                        .send(ProducerRecord.of(app.topic, Bytes.utf8("0")).withPartition(0));
+                app.instances.getLast().closer().run();
+                client.close();
+                assertThat(unsent)
+                        .failsWithin(Await.TIMEOUT)
+                        .withThrowableThat()
+                        .withMessageContaining("closed before the record was acknowledged");
+            });
+        } finally {
+            CLUSTER.startBroker(1);
+        }
+    }
+
     private void outage(Consumer<Application> meanwhile) {
         applications.forEach(app -> app.callTimeout = CALL_TIMEOUT);
         CLUSTER.stopBroker(1);
@@ -227,6 +296,7 @@ class ReceiverContractTest {
     private static final class Application implements AutoCloseable {
         final Receiver receiver;
         final String topic;
+        final List<String> topics = new ArrayList<>();
         final Queue<Integer> handled = new ConcurrentLinkedQueue<>();
         final CompletableFuture<Boolean> finished = new CompletableFuture<>();
         CompletableFuture<?> result = CompletableFuture.completedFuture(true);
@@ -242,11 +312,16 @@ class ReceiverContractTest {
             this.topic = SENDER.admin()
                     .createTopic(receiver + "-" + UUID.randomUUID(), 2, 1)
                     .name();
+            topics.add(topic);
         }
 
         void send(int count) {
+            send(topic, count);
+        }
+
+        void send(String target, int count) {
             receiver.send(
-                    SENDER, topic, IntStream.range(sent, sent + count).boxed().toList());
+                    SENDER, target, IntStream.range(sent, sent + count).boxed().toList());
             sent += count;
         }
 
@@ -256,7 +331,7 @@ class ReceiverContractTest {
                     .shutdownTimeout(shutdownTimeout)
                     .build();
             clients.add(client);
-            instances.add(receiver.start(client, topic, shutdownTimeout, work.andThen(handled::add)));
+            instances.add(receiver.start(client, topics, shutdownTimeout, work.andThen(handled::add)));
             return instances.getLast();
         }
 

@@ -380,7 +380,8 @@ public interface Consumer extends AutoCloseable {
     /**
      * Closes the consumer. A group member commits its progress if automatic commits are on, and leaves the group so
      * that its partitions are reassigned immediately. A waiting {@link #poll} fails with CLOSED. {@link #forEach}
-     * returns once its running handlers have finished or timed out, and this method waits for that.
+     * returns once its running handlers have finished or timed out, and this method waits for that. Closing takes at
+     * most the client's {@code shutdownTimeout}.
      *
      * <p>With automatic commits, the records of the last poll count as processed. If the application left a loop over
      * them early, by an exception or {@code break}, only the records before that point count. If the point is unknown,
@@ -391,4 +392,11 @@ public interface Consumer extends AutoCloseable {
      */
     @Override
     void close();
+
+    /**
+     * Closes like {@link #close()}, with another timeout than {@code shutdownTimeout}.
+     *
+     * @param timeout the maximum time to wait; running handlers are interrupted after two thirds of it
+     */
+    void close(Duration timeout);
 }

@@ -196,4 +196,13 @@ public final class TypedConsumer<K, V> implements AutoCloseable {
     public void close() {
         consumer.close();
     }
+
+    /**
+     * Closes like {@link #close()}, with another timeout than {@code shutdownTimeout}.
+     *
+     * @param timeout the maximum time to wait; running handlers are interrupted after two thirds of it
+     */
+    public void close(Duration timeout) {
+        consumer.close(timeout);
+    }
 }

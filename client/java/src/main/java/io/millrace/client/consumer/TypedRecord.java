@@ -72,7 +72,7 @@ public record TypedRecord<K, V>(@Nullable K key, @Nullable V value, ConsumerReco
             part = "value";
             V value = valueBytes == null ? null : values.deserialize(record.topic(), valueBytes);
             return new TypedRecord<>(key, value, record);
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | Error e) { // For example, deeply nested data overflows the stack.
             throw new RecordDeserializationException(record, part, e);
         }
     }

@@ -6,7 +6,8 @@ package io.millrace.client.consumer;
  * @param workers the number of threads; at least 1. Default: 1
  * @param order which records are handled sequentially and in order. Default: {@link Order#PARTITION}
  * @param queueRecordsMax the capacity of each worker's queue, in records; at least 1. A full queue delays only the
- *     partitions whose next record goes to that worker. Default: 100
+ *     partitions whose next record goes to that worker. A queue is also full when it has its share of 16 MiB.
+ *     Default: 100
  */
 public record WorkerSettings(int workers, Order order, int queueRecordsMax) {
     /** The scope within which records are handled in order. */

@@ -7,7 +7,9 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.eventbus.EventDispatcher.Binding;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryRules;
+import io.millrace.client.internal.producer.DefaultProducer;
 import io.millrace.client.internal.util.ClientThreads;
+import io.millrace.client.internal.util.CloseDeadline;
 import io.millrace.client.internal.util.Durations;
 import io.millrace.client.producer.BatchCompression;
 import io.millrace.client.producer.Producer;
@@ -223,22 +225,33 @@ public final class EventBus implements AutoCloseable {
         }
     }
 
-    /** Waits for running handlers like {@link QueueConsumer#close}, and then for published events. The client stays open. */
+    /** Closes the bus like {@link #close(Duration)}, within the {@code shutdownTimeout} of its queue settings. */
     @Override
     public void close() {
+        close(queueSettings.shutdownTimeout());
+    }
+
+    /**
+     * Waits for running handlers like {@link QueueConsumer#close}, and then for published events. The client stays
+     * open.
+     *
+     * @param timeout the maximum time to wait for both; events that are not written by then fail with CLOSED
+     */
+    public void close(Duration timeout) {
+        CloseDeadline deadline = CloseDeadline.after(timeout);
         List<QueueConsumer> open;
         synchronized (lock) {
             closed.complete(true);
             open = List.copyOf(consumers.values());
             for (QueueConsumer consumer : open) {
-                var unused = consumer.closeAsync();
+                var unused = consumer.closeAsync(timeout);
             }
             subscriptions
                     .values()
                     .forEach(subscription -> subscription.dispatcher().setGrace(Duration.ZERO));
         }
-        open.forEach(QueueConsumer::close);
-        producer.close(); // Last, because handlers may publish.
+        open.forEach(consumer -> consumer.close(deadline.remaining()));
+        ((DefaultProducer) producer).close(deadline); // Last, because handlers may publish.
     }
 
     private void countWrite(boolean written) {
@@ -471,8 +484,8 @@ public final class EventBus implements AutoCloseable {
         }
 
         /**
-         * Sets a listener for subscriptions that stop or cannot start, after a permanent error such as NOT_AUTHORIZED
-         * or an {@link Error} in a handler. The bus logs the error and removes the topic's handlers first.
+         * Sets a listener for subscriptions that stop or cannot start, after a permanent error such as NOT_AUTHORIZED.
+         * The bus logs the error and removes the topic's handlers first.
          *
          * @param listener receives the topic and the error
          * @return this builder

@@ -93,7 +93,7 @@ final class EventDispatcher implements MessageHandler {
         try {
             binding.handler().handle(envelope);
             counters.handled.increment();
-        } catch (Exception e) {
+        } catch (Exception | Error e) {
             counters.handlerFailed.increment();
             throw e;
         } finally {

@@ -93,10 +93,10 @@ public interface Producer extends AutoCloseable {
     ProducerStats stats();
 
     /**
-     * Stops accepting records and waits like {@link #flush()}.
+     * Stops accepting records and waits like {@link #flush()}, for at most the client's {@code shutdownTimeout}. The
+     * remaining records then fail with CLOSED; those that were in flight may still be written.
      *
-     * @throws MillraceException INTERRUPTED; or REQUEST_TIMED_OUT if send callbacks are still running after the
-     *     delivery timeout plus the client's {@code shutdownTimeout}
+     * @throws MillraceException INTERRUPTED
      * @throws IllegalStateException if called from a callback of this producer
      */
     @Override

@@ -2,6 +2,7 @@ package io.millrace.client.producer;
 
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.ConsumerRecord;
+import java.time.Duration;
 import java.util.List;
 
 /**
@@ -54,11 +55,18 @@ public interface TransactionalProcessor extends AutoCloseable {
     void stop();
 
     /**
-     * Stops the processor, waits for {@link #run} to return, and leaves the group. After the client's
+     * Stops the processor, waits for {@link #run} to return, and leaves the group. After two thirds of the client's
      * {@code shutdownTimeout}, it aborts the transaction and interrupts the handler instead.
      *
      * @throws IllegalStateException if called from the handler
      */
     @Override
     void close();
+
+    /**
+     * Closes like {@link #close()}, with another timeout than {@code shutdownTimeout}.
+     *
+     * @param timeout the maximum time to wait; running handlers are interrupted after two thirds of it
+     */
+    void close(Duration timeout);
 }

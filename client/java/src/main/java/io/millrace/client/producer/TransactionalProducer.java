@@ -96,7 +96,8 @@ public interface TransactionalProducer extends Producer {
 
     /**
      * Closes the producer and aborts its open transaction. If the coordinator does not respond within the client's
-     * attempt timeout, the transaction timeout aborts it instead.
+     * attempt timeout, the transaction timeout aborts it instead. Closing takes at most the client's
+     * {@code shutdownTimeout}, including the wait for another thread's commit.
      *
      * @throws IllegalStateException if called from a callback of this producer
      */
@@ -106,7 +107,7 @@ public interface TransactionalProducer extends Producer {
     /**
      * Closes the producer like {@link #close()}.
      *
-     * @param timeout the maximum time to wait for the coordinator
+     * @param timeout the maximum time to wait
      * @return true if no transaction is left for the coordinator to time out
      */
     @Override

@@ -2,6 +2,7 @@ package io.millrace.client.producer;
 
 import io.millrace.client.serialization.SerializationException;
 import io.millrace.client.serialization.Serializer;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -83,5 +84,15 @@ public final class TypedProducer<K, V> implements AutoCloseable {
     @Override
     public void close() {
         producer.close();
+    }
+
+    /**
+     * Closes the underlying producer; see {@link Producer#close(Duration)}.
+     *
+     * @param timeout the maximum time to wait
+     * @return true if every record was acknowledged or had failed before the timeout
+     */
+    public boolean close(Duration timeout) {
+        return producer.close(timeout);
     }
 }

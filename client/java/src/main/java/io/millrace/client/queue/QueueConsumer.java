@@ -23,9 +23,9 @@ import java.util.concurrent.CompletableFuture;
 public interface QueueConsumer extends AutoCloseable {
     /**
      * Returns a future that completes when the subscription is live. The group then receives every message that is
-     * written afterwards, even if it starts at the end of its topics.
+     * written afterwards, even if it starts at the end of its topics. This covers only the topics that exist.
      *
-     * @return a future that stays incomplete during an outage and while a topic does not exist. It fails with a
+     * @return a future that stays incomplete during an outage and while none of the topics exists. It fails with a
      *     {@link MillraceException} after a permanent error, or if the consumer is closed
      */
     CompletableFuture<Void> ready();
@@ -63,8 +63,7 @@ public interface QueueConsumer extends AutoCloseable {
      * Runs the handler on {@link QueueSettings#workers} daemon threads, without blocking.
      *
      * @param handler the handler; see {@link MessageHandler} for its outcomes
-     * @return a future that completes when the consumer is closed. It fails after a permanent error, and with
-     *     INTERNAL_ERROR if the handler throws an {@link Error}
+     * @return a future that completes when the consumer is closed. It fails after a permanent error
      * @throws IllegalStateException if the consumer already has a handler
      */
     CompletableFuture<Void> processAsync(MessageHandler handler);
@@ -84,10 +83,25 @@ public interface QueueConsumer extends AutoCloseable {
     CompletableFuture<Void> closeAsync();
 
     /**
-     * Stops receiving, and waits up to {@link QueueSettings#shutdownTimeout} for running handlers. Then waits for the
-     * broker to confirm the acknowledgements, and leaves the group. Unsettled messages go to other members. If a handler
-     * calls this method, it returns without waiting.
+     * Starts to close the consumer; see {@link #close(Duration)}.
+     *
+     * @param timeout the maximum time until the consumer is closed
+     * @return a future that completes when the consumer is closed, and never fails
+     */
+    CompletableFuture<Void> closeAsync(Duration timeout);
+
+    /**
+     * Stops receiving, and waits for running handlers. Then waits for the broker to confirm the acknowledgements, and
+     * leaves the group. All this takes at most {@link QueueSettings#shutdownTimeout}. Unsettled messages go to other
+     * members. If a handler calls this method, it returns without waiting.
      */
     @Override
     void close();
+
+    /**
+     * Closes like {@link #close()}, with another timeout than {@code shutdownTimeout}.
+     *
+     * @param timeout the maximum time to wait; running handlers are interrupted after two thirds of it
+     */
+    void close(Duration timeout);
 }

@@ -8,13 +8,14 @@ import java.time.Duration;
  *
  * @param workers the number of handler threads; at least 1. Default: 1
  * @param prefetch how many messages to request beyond the demand; at least 0. Prefetching increases throughput, but
- *     withholds messages from other members. A message with a higher priority does not overtake them. Default: 0
+ *     withholds messages from other members. A message with a higher priority does not overtake them. The queue
+ *     consumers of a client prefetch at most 16 MiB together, plus one message each. Default: 0
  * @param inFlightMax the maximum number of leased messages; at least 1. A message counts until the broker confirms that
  *     it is settled. Default: 1,000
  * @param processingTimeout how long the application may hold a message; positive. The consumer renews the lease for
  *     this long, and then releases the message. Default: 5 minutes
- * @param shutdownTimeout how long closing waits for handlers before it interrupts them; not negative. Default: 30
- *     seconds
+ * @param shutdownTimeout how long {@link QueueConsumer#close()} may take; not negative. Running handlers are
+ *     interrupted after two thirds of it. Closing the client uses the client's timeout instead. Default: 30 seconds
  */
 public record QueueSettings(
         int workers, int prefetch, int inFlightMax, Duration processingTimeout, Duration shutdownTimeout) {
@@ -29,7 +30,7 @@ public record QueueSettings(
      * @param prefetch how many messages to request beyond the demand
      * @param inFlightMax the maximum number of leased messages
      * @param processingTimeout how long the application may hold a message
-     * @param shutdownTimeout how long closing waits for handlers before it interrupts them
+     * @param shutdownTimeout how long closing may take
      * @throws IllegalArgumentException if a value is out of range
      */
     public QueueSettings {
@@ -85,7 +86,7 @@ public record QueueSettings(
     /**
      * Returns a copy with a different value of {@link #shutdownTimeout}.
      *
-     * @param newShutdownTimeout how long closing waits for handlers before it interrupts them
+     * @param newShutdownTimeout how long closing may take
      * @return the modified copy
      */
     public QueueSettings withShutdownTimeout(Duration newShutdownTimeout) {

@@ -2,6 +2,7 @@ package io.millrace.client.scheduler;
 
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.ProducerRecord;
+import java.time.Duration;
 
 /**
  * A producer of messages that are published only if a local transaction commits, like RocketMQ's transactional
@@ -63,9 +64,16 @@ public interface HalfMessageProducer extends AutoCloseable {
     boolean rollback(String id);
 
     /**
-     * Stops responding to checks. It waits for a running check for at most the client's {@code shutdownTimeout}, and
-     * then interrupts the checker and ignores its decision. Undecided messages stay prepared.
+     * Stops responding to checks. It waits for a running check for two thirds of the client's {@code shutdownTimeout},
+     * and then interrupts the checker and ignores its decision. Undecided messages stay prepared.
      */
     @Override
     void close();
+
+    /**
+     * Closes like {@link #close()}, with another timeout than {@code shutdownTimeout}.
+     *
+     * @param timeout the maximum time to wait; running handlers are interrupted after two thirds of it
+     */
+    void close(Duration timeout);
 }

@@ -16,7 +16,6 @@ import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.client.queue.QueueMessage;
-import io.millrace.client.queue.QueueSettings;
 import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.log.LogReader;
 import io.millrace.protocol.Bytes;
@@ -342,8 +341,7 @@ class StandbyCheckpointTest {
     /** Finishes a number of jobs, and returns their offsets. */
     private static List<Long> work(MillraceClient client, int count, Predicate<QueueMessage> finishes) {
         List<Long> offsets = new ArrayList<>();
-        try (var queue = client.queue(
-                "workers", List.of("orders"), QueueSettings.DEFAULT.withShutdownTimeout(Duration.ofMillis(100)))) {
+        try (var queue = client.queue("workers", "orders")) {
             while (offsets.size() < count) {
                 List<QueueMessage> jobs = queue.receive(500, Duration.ofSeconds(1)).stream()
                         .filter(finishes)

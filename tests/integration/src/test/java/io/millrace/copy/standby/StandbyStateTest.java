@@ -12,7 +12,6 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueMessage;
-import io.millrace.client.queue.QueueSettings;
 import io.millrace.client.scheduler.HalfMessageProducer;
 import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.schema.RegistrySnapshot;
@@ -47,7 +46,6 @@ class StandbyStateTest {
     private static final List<String> TOPICS = List.of("in", "out", "later");
     private static final Principal ALICE = Principal.user("alice");
     private static final Duration DAY = Duration.ofDays(1);
-    private static final QueueSettings QUEUE = QueueSettings.DEFAULT.withShutdownTimeout(Duration.ofMillis(100));
 
     private final List<MillraceClient> clients = new ArrayList<>();
     private final EmbeddedCluster first = EmbeddedCluster.startSecure(1, Map.of());
@@ -86,7 +84,7 @@ class StandbyStateTest {
     private void fillPrimary() {
         commit(a, "readers", "in", 8);
         a.queueAdmin().resetOffsets("workers", List.of("in"), new OffsetReset.Target.Offset(7), false);
-        try (var queue = a.queue("workers", List.of("in"), QUEUE)) {
+        try (var queue = a.queue("workers", "in")) {
             receive(queue, 3).forEach(it -> (it.record().offset() == 8 ? it.ack() : it.renew()).join());
         }
         a.routes().create("copy", "in", "out", "");
@@ -121,7 +119,7 @@ class StandbyStateTest {
                 () -> b.schemas().register("s", schema("long")),
                 () -> b.schemas().delete("s", 1, false),
                 () -> {
-                    try (var queue = b.queue("workers", List.of("in"), QUEUE)) {
+                    try (var queue = b.queue("workers", "in")) {
                         queue.receive(1, Duration.ofMinutes(1));
                     }
                 });
@@ -180,7 +178,7 @@ class StandbyStateTest {
         assertThatThrownBy(copier::completeCheckpoint)
                 .isInstanceOfSatisfying(
                         MillraceException.class, e -> assertThat(e.errorCode()).isEqualTo(ErrorCode.ROLE_CHANGED));
-        try (var queue = b.queue("workers", List.of("in"), QUEUE)) {
+        try (var queue = b.queue("workers", "in")) {
             assertThat(receive(queue, 2)).extracting(it -> it.record().offset()).containsExactlyInAnyOrder(7L, 9L);
         }
 

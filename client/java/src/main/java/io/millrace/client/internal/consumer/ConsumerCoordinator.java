@@ -7,6 +7,7 @@ import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.consumer.OffsetResetStrategy;
 import io.millrace.client.internal.network.ClientErrors;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.util.CloseDeadline;
 import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.protocol.TopicPartition;
@@ -289,10 +290,10 @@ final class ConsumerCoordinator {
     }
 
     /** Stops reading, commits the handled offsets if auto-commit is enabled, and leaves the group. */
-    void leave(Set<TopicPartition> assigned) {
+    void leave(Set<TopicPartition> assigned, CloseDeadline deadline) {
         if (!subscribed) {
             var unused = commitFinal(assigned);
-            await(pendingCommits(), member.commitTimeout());
+            await(pendingCommits(), deadline.limit(member.commitTimeout()));
             return;
         }
         assigned.forEach(partitions::stopFetching);
@@ -306,15 +307,15 @@ final class ConsumerCoordinator {
                 revoke(last);
             }
         } finally { // the listener may throw
-            await(pendingCommits(), member.commitTimeout()); // commits require the membership
-            await(member.leave(), member.commitTimeout()); // if this fails, the session expires
+            await(pendingCommits(), deadline.limit(member.commitTimeout())); // commits require the membership
+            await(member.leave(), deadline.limit(member.commitTimeout())); // if this fails, the session expires
             subscribed = false;
         }
     }
 
-    /** Leaves the group without a commit or a call of the listener. Any thread may call it. */
+    /** Leaves the group in the background, without a commit or a call of the listener. Any thread may call it. */
     void abandon() {
-        await(member.leave(), member.commitTimeout());
+        var unused = member.leave();
     }
 
     /**

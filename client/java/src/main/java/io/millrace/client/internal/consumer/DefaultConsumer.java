@@ -19,6 +19,7 @@ import io.millrace.client.internal.network.ClientErrors;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.util.CloseDeadline;
 import io.millrace.client.internal.util.Durations;
 import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
@@ -77,6 +78,9 @@ public final class DefaultConsumer implements Consumer {
     private @Nullable PolledRecords lastPolled;
 
     private volatile boolean closed;
+
+    /** Null until closing has begun. */
+    private volatile @Nullable CloseDeadline closeDeadline;
 
     /** Null until the application first asks for records. */
     private volatile @Nullable Long firstPollNanos;
@@ -172,7 +176,8 @@ public final class DefaultConsumer implements Consumer {
     public void unsubscribe() {
         acquirePollLock();
         try {
-            leaveGroup();
+            // The final commit and the request to leave are two calls.
+            leaveGroup(CloseDeadline.after(clientSettings.timeout().multipliedBy(2)));
         } finally {
             pollLock.unlock();
         }
@@ -311,7 +316,12 @@ public final class DefaultConsumer implements Consumer {
     public void forEach(WorkerSettings workers, RecordHandler handler) {
         acquirePollLock();
         try {
-            dispatcher.run(workers, traced(handler), this::markLastPollProcessed, () -> closed, this::throwFailure);
+            dispatcher.run(
+                    workers,
+                    traced(handler),
+                    this::markLastPollProcessed,
+                    () -> Optional.ofNullable(closeDeadline),
+                    this::throwFailure);
         } finally {
             pollLock.unlock();
         }
@@ -376,12 +386,12 @@ public final class DefaultConsumer implements Consumer {
         synchronized (offsetTracker) {
             committed = requireGroup().commit(progress());
         }
-        Futures.await(committed);
+        awaitCommit(committed);
     }
 
     @Override
     public void commitSync(Map<TopicPartition, OffsetAndMetadata> offsets) {
-        Futures.await(requireGroup().commit(Map.copyOf(offsets)));
+        awaitCommit(requireGroup().commit(Map.copyOf(offsets)));
     }
 
     @Override
@@ -395,6 +405,23 @@ public final class DefaultConsumer implements Consumer {
             committed = requireGroup()
                     .commit(Map.of(
                             record.topicPartition(), new OffsetAndMetadata(offsetTracker.committableOffset(record))));
+        }
+        awaitCommit(committed);
+    }
+
+    /** A rebalance listener that commits during closing must keep to its deadline. */
+    private void awaitCommit(CompletableFuture<Boolean> committed) {
+        CloseDeadline deadline = closeDeadline;
+        if (deadline != null
+                && pollLock.isHeldByCurrentThread()
+                && !Futures.awaitDone(committed, deadline.remaining())) {
+            throw new MillraceException(
+                    ErrorCode.CLOSED,
+                    "The consumer was closed before the commit was confirmed",
+                    Map.of(),
+                    true,
+                    null,
+                    null);
         }
         Futures.await(committed);
     }
@@ -431,19 +458,31 @@ public final class DefaultConsumer implements Consumer {
 
     @Override
     public void close() {
+        close(clientSettings.shutdownTimeout());
+    }
+
+    @Override
+    public void close(Duration timeout) {
+        close(CloseDeadline.after(timeout));
+    }
+
+    public void close(CloseDeadline requested) {
         checkNotInHandler();
-        beginClose();
-        Duration wait = clientSettings.shutdownTimeout().plus(clientSettings.timeout());
+        closed = true;
+        CloseDeadline deadline = beginClose(requested);
         // An application often closes its clients on a thread that was interrupted.
-        if (!Uninterruptibles.tryLockUninterruptibly(pollLock, wait.toNanos(), TimeUnit.NANOSECONDS)) {
-            LOG.warn("Closing a consumer of group {} without a commit: its rebalance listener is blocked", groupName());
+        if (!Uninterruptibles.tryLockUninterruptibly(
+                pollLock, deadline.remaining().toNanos(), TimeUnit.NANOSECONDS)) {
+            LOG.warn(
+                    "Closing a consumer of group {} without a commit: its polling thread has not returned in time",
+                    groupName());
             assigned.snapshot().forEach(assigned::remove);
             Optional.ofNullable(coordinator).ifPresent(ConsumerCoordinator::abandon);
             onClose.accept(this);
             return;
         }
         try {
-            leaveGroup();
+            leaveGroup(deadline);
         } finally { // The rebalance listener may throw.
             synchronized (this) {
                 assigned.snapshot().forEach(assigned::remove);
@@ -453,10 +492,12 @@ public final class DefaultConsumer implements Consumer {
         }
     }
 
-    /** Ends {@code poll} and {@code forEach}, without waiting for them. */
-    public void beginClose() {
-        closed = true;
+    /** Ends {@code forEach}, without waiting for it. Returns the earliest deadline of all calls. */
+    public synchronized CloseDeadline beginClose(CloseDeadline requested) {
+        CloseDeadline deadline = requested.orEarlier(closeDeadline);
+        closeDeadline = deadline;
         signal.raise();
+        return deadline;
     }
 
     /**
@@ -472,7 +513,7 @@ public final class DefaultConsumer implements Consumer {
     }
 
     /** Makes the final automatic commit and leaves the group. The caller holds {@link #pollLock}. */
-    private void leaveGroup() {
+    private void leaveGroup(CloseDeadline deadline) {
         if (coordinator == null) {
             return;
         }
@@ -483,7 +524,7 @@ public final class DefaultConsumer implements Consumer {
                 last.firstUnhandled().forEach(offsetTracker::rewindTo);
             }
         }
-        coordinator.leave(assignment());
+        coordinator.leave(assignment(), deadline);
     }
 
     private ConsumerCoordinator requireGroup() {

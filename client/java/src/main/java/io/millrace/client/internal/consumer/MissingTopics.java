@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
  * Warns about subscribed topics that do not exist. The coordinator accepts such a subscription, because the topic may
  * be created later, so a misspelt name would otherwise look like an empty topic. Thread-safe.
  */
-final class MissingTopics {
+public final class MissingTopics {
     private static final Logger LOG = LoggerFactory.getLogger(MissingTopics.class);
     private static final long RECHECK_NANOS = TimeUnit.MINUTES.toNanos(5);
 
@@ -27,20 +27,25 @@ final class MissingTopics {
     private final Timers timers;
     private final Map<String, Long> checkedNanos = new HashMap<>();
 
-    MissingTopics(String group, MetadataCache metadata, Timers timers) {
+    public MissingTopics(String group, MetadataCache metadata, Timers timers) {
         this.group = group;
         this.metadata = metadata;
         this.timers = timers;
     }
 
     /** Looks up the subscribed topics of which this member has no partition, unless it has done so recently. */
-    synchronized void check(Collection<String> subscribed, HeartbeatResponse response) {
+    void check(Collection<String> subscribed, HeartbeatResponse response) {
         Set<String> unassigned = new HashSet<>(subscribed);
         response.getAssignmentList().forEach(assigned -> unassigned.remove(assigned.getTopic()));
+        check(unassigned);
+    }
+
+    /** Looks up the topics, unless it has done so recently. */
+    public synchronized void check(Set<String> topics) {
         long nowNanos = timers.nanoTime();
-        checkedNanos.keySet().retainAll(unassigned);
+        checkedNanos.keySet().retainAll(topics);
         checkedNanos.values().removeIf(checked -> nowNanos - checked > RECHECK_NANOS);
-        for (String topic : unassigned) {
+        for (String topic : topics) {
             if (checkedNanos.putIfAbsent(topic, nowNanos) == null) {
                 Futures.onComplete(metadata.fresh(topic), found -> {}, error -> {
                     if (error.errorCode() == ErrorCode.UNKNOWN_TOPIC) {

@@ -6,10 +6,14 @@ import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.RecordHandler;
 import io.millrace.client.consumer.WorkerSettings;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.util.CloseDeadline;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,6 +27,8 @@ final class WorkerDispatcher {
 
     /** The longest wait between two iterations. No signal is raised when the member leaves the group by itself. */
     private static final long CHECK_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private static final Duration DEADLINE_CHECK_INTERVAL = Duration.ofMillis(50);
 
     /** The maximum number of records of one partition that are dispatched before the next partition is served. */
     private static final int RECORDS_PER_ROUND_MAX = 1_000;
@@ -66,13 +72,14 @@ final class WorkerDispatcher {
      * and rewinds the partitions to the records that were not processed.
      *
      * @param beforeStart runs when the workers exist, before the first record is dispatched
+     * @param closeDeadline empty until the consumer is being closed
      * @param throwFailure throws the consumer's permanent error, if any; called when there is nothing to dispatch
      */
     void run(
             WorkerSettings settings,
             RecordHandler handler,
             Runnable beforeStart,
-            BooleanSupplier isClosed,
+            Supplier<Optional<CloseDeadline>> closeDeadline,
             Runnable throwFailure) {
         RecordHandler marking = record -> {
             isWorker.set(true);
@@ -83,9 +90,9 @@ final class WorkerDispatcher {
             beforeStart.run();
             running = true;
             try {
-                dispatch(workers, isClosed, throwFailure);
+                dispatch(workers, () -> closeDeadline.get().isPresent(), throwFailure);
             } finally {
-                awaitRunningHandlers(workers);
+                awaitRunningHandlers(workers, closeDeadline);
                 // Before the interrupt, so that a handler that swallows it can no longer commit its record.
                 partitions.rewindUnprocessed();
             }
@@ -122,13 +129,12 @@ final class WorkerDispatcher {
     }
 
     /** Keeps committing while it waits, in case the process is killed before a slow handler returns. */
-    private void awaitRunningHandlers(WorkerPool workers) {
-        long deadlineNanos = System.nanoTime() + shutdownTimeout.toNanos();
-        while (!Futures.awaitDone(workers.stop(), Duration.ofNanos(CHECK_INTERVAL_NANOS))) {
-            if (deadlineNanos - System.nanoTime() <= 0) {
-                LOG.warn(
-                        "Interrupting a record handler that has not returned within {} ms (shutdownTimeout)",
-                        shutdownTimeout.toMillis());
+    private void awaitRunningHandlers(WorkerPool workers, Supplier<Optional<CloseDeadline>> closeDeadline) {
+        CloseDeadline withoutClose = CloseDeadline.after(shutdownTimeout);
+        CompletableFuture<?> stopped = workers.stop();
+        while (!Futures.awaitDone(stopped, DEADLINE_CHECK_INTERVAL)) {
+            if (closeDeadline.get().orElse(withoutClose).remainingForHandlers().isZero()) {
+                LOG.warn("Interrupting a record handler that has not returned in time (shutdownTimeout)");
                 return;
             }
             if (coordinator != null) {

@@ -7,6 +7,7 @@ import io.millrace.client.consumer.WorkerSettings.Order;
 import io.millrace.client.internal.util.ClientThreads;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.RecordBatchBuilder;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -16,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -35,12 +37,15 @@ final class WorkerPool implements AutoCloseable {
     /** How often an idle worker checks whether it should stop. */
     private static final long STOP_CHECK_MILLIS = 100;
 
+    /** The total size of the queued records. Each worker has an equal share, which its last record may exceed. */
+    private static final int QUEUED_BYTES_MAX = 16 << 20;
+
     private final Order order;
     private final RecordHandler handler;
     private final OwnershipCheck ownership;
     private final Consumer<ConsumerRecord> onHandled;
     private final Runnable onChange;
-    private final List<BlockingQueue<ConsumerRecord>> queues = new ArrayList<>();
+    private final List<WorkerQueue> queues = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
     private final AtomicReference<@Nullable WorkerFailure> failure = new AtomicReference<>();
     private final AtomicInteger activeHandlers = new AtomicInteger();
@@ -83,7 +88,7 @@ final class WorkerPool implements AutoCloseable {
         this.onChange = onChange;
         ThreadFactory factory = ClientThreads.named("millrace-worker");
         for (int i = 0; i < settings.workers(); i++) {
-            BlockingQueue<ConsumerRecord> queue = new ArrayBlockingQueue<>(settings.queueRecordsMax());
+            WorkerQueue queue = new WorkerQueue(settings.queueRecordsMax(), QUEUED_BYTES_MAX / settings.workers());
             queues.add(queue);
             threads.add(factory.newThread(() -> work(queue)));
         }
@@ -98,7 +103,7 @@ final class WorkerPool implements AutoCloseable {
         int worker = order == Order.KEY && key != null
                 ? spread(Objects.hash(partition, key))
                 : partition.topic().hashCode() + partition.partition();
-        BlockingQueue<ConsumerRecord> queue = queues.get(Math.floorMod(worker, queues.size()));
+        WorkerQueue queue = queues.get(Math.floorMod(worker, queues.size()));
         if (queue.offer(record)) {
             return true;
         }
@@ -123,11 +128,11 @@ final class WorkerPool implements AutoCloseable {
         return activeHandlers.get() > 0;
     }
 
-    private void work(BlockingQueue<ConsumerRecord> queue) {
+    private void work(WorkerQueue queue) {
         ConsumerRecord current = null;
         try {
             while (isOpen()) {
-                ConsumerRecord record = queue.poll(STOP_CHECK_MILLIS, TimeUnit.MILLISECONDS);
+                ConsumerRecord record = queue.poll();
                 boolean suspended = record != null && ownership.isSuspended();
                 while (suspended && !closing) {
                     TimeUnit.MILLISECONDS.sleep(STOP_CHECK_MILLIS);
@@ -184,5 +189,36 @@ final class WorkerPool implements AutoCloseable {
         closing = true;
         abandoned = true;
         threads.forEach(Thread::interrupt);
+    }
+
+    /** The queue from the dispatching thread to one worker, bounded in records and in bytes. */
+    private static final class WorkerQueue {
+        private final BlockingQueue<ConsumerRecord> records;
+        private final AtomicLong freeBytes;
+
+        WorkerQueue(int recordsMax, int bytesMax) {
+            records = new ArrayBlockingQueue<>(recordsMax);
+            freeBytes = new AtomicLong(bytesMax);
+        }
+
+        boolean offer(ConsumerRecord record) {
+            boolean accepted = freeBytes.get() > 0 && records.offer(record);
+            if (accepted) {
+                freeBytes.addAndGet(-sizeOf(record));
+            }
+            return accepted;
+        }
+
+        @Nullable ConsumerRecord poll() throws InterruptedException {
+            ConsumerRecord record = records.poll(STOP_CHECK_MILLIS, TimeUnit.MILLISECONDS);
+            if (record != null) {
+                freeBytes.addAndGet(sizeOf(record));
+            }
+            return record;
+        }
+
+        private static long sizeOf(ConsumerRecord record) {
+            return RecordBatchBuilder.sizeOfBatchOf(record.key(), record.value(), record.headers());
+        }
     }
 }

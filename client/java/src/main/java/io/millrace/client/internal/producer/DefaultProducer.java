@@ -7,6 +7,7 @@ import io.millrace.client.internal.network.ClusterView;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.RetryingCaller.Reply;
+import io.millrace.client.internal.util.CloseDeadline;
 import io.millrace.client.internal.util.Durations;
 import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
@@ -40,12 +41,16 @@ import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The implementation of {@link Producer}. It chooses a partition for each record, reserves buffer space and appends the
  * record to that partition's {@link PartitionAccumulator}, which batches and sends it. Thread-safe.
  */
 public final class DefaultProducer implements Producer {
+    private static final Logger LOG = LoggerFactory.getLogger(DefaultProducer.class);
+
     private final ProducerSettings settings;
     private final PartialBatchPacer pacer;
     private final ClientSettings clientSettings;
@@ -293,25 +298,37 @@ public final class DefaultProducer implements Producer {
 
     @Override
     public void close() {
+        close(CloseDeadline.after(clientSettings.shutdownTimeout()));
+    }
+
+    /** Like {@link #close()}. Returns false if records or their callbacks were unfinished at the deadline. */
+    public boolean close(CloseDeadline deadline) {
         checkNotInCallback();
         closed = true;
         // Also releases the producer if this thread is interrupted before the last record completes.
         CompletableFuture<Boolean> flushed =
                 flushAsync().thenRun(() -> onClose.accept(this)).thenApply(done -> true);
-        // Every record has its result after the delivery timeout, so only callbacks can take longer.
-        long limitMillis = settings.deliveryTimeout()
-                .plus(clientSettings.shutdownTimeout())
-                .toMillis();
-        if (!Futures.await(flushed.completeOnTimeout(false, limitMillis, TimeUnit.MILLISECONDS))) {
+        boolean inTime = Futures.await(
+                flushed.completeOnTimeout(false, deadline.remaining().toNanos(), TimeUnit.NANOSECONDS));
+        if (!inTime) {
+            LOG.warn(
+                    "Timed out closing a producer (shutdownTimeout). Failing {} bytes of unacknowledged records",
+                    buffer.usedBytes());
             close(Duration.ZERO);
+        }
+        return inTime;
+    }
+
+    /** Closes the producer of a transaction before its commit. Each record gets its whole delivery timeout. */
+    void closeForCommit() {
+        // Every record has its result after the delivery timeout, so only callbacks can take longer.
+        Duration limit = settings.deliveryTimeout().plus(clientSettings.shutdownTimeout());
+        if (!close(CloseDeadline.after(limit))) {
             throw new MillraceException(
                     ErrorCode.REQUEST_TIMED_OUT,
-                    "The producer is closed, but its send callbacks have not finished within " + limitMillis
-                            + " ms (deliveryTimeout and shutdownTimeout). Some records may not be written",
-                    Map.of(),
-                    true,
-                    null,
-                    null);
+                    "The send callbacks have not finished within " + limit.toMillis()
+                            + " ms (deliveryTimeout and shutdownTimeout)",
+                    Map.of());
         }
     }
 

@@ -10,6 +10,7 @@ import io.millrace.client.internal.consumer.DefaultConsumer;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryRules;
+import io.millrace.client.internal.util.CloseDeadline;
 import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.producer.TransactionalProcessor;
@@ -342,13 +343,22 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
 
     @Override
     public void close() {
+        close(settings.shutdownTimeout());
+    }
+
+    @Override
+    public void close(Duration timeout) {
+        close(CloseDeadline.after(timeout));
+    }
+
+    public void close(CloseDeadline deadline) {
         checkNotInHandler();
         stop();
         // An application often closes its clients on a thread that was interrupted.
         boolean hasReturned = Uninterruptibles.tryLockUninterruptibly(
-                running, settings.shutdownTimeout().toNanos(), TimeUnit.NANOSECONDS);
-        try (consumer) {
-            producer.close();
+                running, deadline.remainingForHandlers().toNanos(), TimeUnit.NANOSECONDS);
+        try {
+            producer.close(deadline.remaining());
         } finally {
             if (hasReturned) {
                 running.unlock();
@@ -356,11 +366,11 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
                 // The producer is closed first. A handler that swallows the interrupt could otherwise commit half its
                 // work.
                 LOG.warn(
-                        "Interrupting a transaction on {} that has not ended within {} ms (shutdownTimeout)",
-                        topics,
-                        settings.shutdownTimeout().toMillis());
+                        "Interrupting a transaction on {} that has not ended in time for closing (shutdownTimeout)",
+                        topics);
                 Objects.requireNonNull(runner).interrupt();
             }
+            consumer.close(deadline);
             onClose.accept(this);
         }
     }

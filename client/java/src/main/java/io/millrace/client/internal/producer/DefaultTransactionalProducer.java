@@ -1,5 +1,6 @@
 package io.millrace.client.internal.producer;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import io.grpc.MethodDescriptor;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
@@ -10,7 +11,7 @@ import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.RetryingCaller.Reply;
-import io.millrace.client.internal.util.Durations;
+import io.millrace.client.internal.util.CloseDeadline;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.producer.BatchMode;
 import io.millrace.client.producer.ProducerRecord;
@@ -30,7 +31,10 @@ import io.millrace.protocol.v1.TransactionServiceGrpc;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -39,7 +43,7 @@ import org.jspecify.annotations.Nullable;
  * The implementation of {@link TransactionalProducer}. It begins and ends transactions at the coordinator, which alone
  * chooses the epochs and decides whether the producer is fenced. {@link TransactionWrites} sends their contents.
  *
- * <p>The monitor orders begin, commit, abort and close, and is held while they block. Sends do not take it.
+ * <p>A lock orders begin, commit, abort and close, and is held while they block. Sends do not take it.
  */
 public final class DefaultTransactionalProducer implements TransactionalProducer {
     /** What the coordinator has been asked to do with the current transaction. */
@@ -66,6 +70,9 @@ public final class DefaultTransactionalProducer implements TransactionalProducer
     /** The reason why no further transaction can begin. */
     private volatile @Nullable MillraceException fatal;
 
+    private volatile boolean closed;
+
+    private final ReentrantLock lock = new ReentrantLock();
     private final Object statsLock = new Object();
     private ProducerStats endedStats = new ProducerStats(0, 0, 0, 0, 0, 0, 0, 0, 0);
 
@@ -185,8 +192,9 @@ public final class DefaultTransactionalProducer implements TransactionalProducer
     }
 
     private void commit() {
-        if (decision == Decision.COMMIT && fatal != null) {
-            throw outcomeUnknown(fatal);
+        MillraceException error = fatalError();
+        if (decision == Decision.COMMIT && error != null) {
+            throw outcomeUnknown(error);
         }
         TransactionWrites writes = writes();
         if (decision == Decision.ABORT) {
@@ -194,6 +202,7 @@ public final class DefaultTransactionalProducer implements TransactionalProducer
         }
         if (decision == Decision.NONE) {
             writes.finish();
+            throwIfFatal(); // Another thread may have closed the producer, which discards records.
         }
         try {
             end(writes, TransactionServiceGrpc.getCommitTransactionMethod(), clientSettings.timeout());
@@ -268,7 +277,8 @@ public final class DefaultTransactionalProducer implements TransactionalProducer
             run(action);
             commitTransaction();
         } catch (Throwable thrown) {
-            synchronized (this) {
+            lock.lock();
+            try {
                 if (decision == Decision.COMMIT) {
                     throw thrown;
                 }
@@ -277,6 +287,8 @@ public final class DefaultTransactionalProducer implements TransactionalProducer
                 } catch (MillraceException e) {
                     thrown.addSuppressed(e);
                 }
+            } finally {
+                lock.unlock();
             }
             if (thrown instanceof MillraceException failure && failure.isOutcomeUnknown()) {
                 throw notCommitted(failure);
@@ -291,7 +303,7 @@ public final class DefaultTransactionalProducer implements TransactionalProducer
         try {
             action.accept(this);
         } catch (RuntimeException e) {
-            if (fatal == null && Futures.unwrap(e).errorCode() == ErrorCode.CLOSED) {
+            if (fatalError() == null && Futures.unwrap(e).errorCode() == ErrorCode.CLOSED) {
                 writes.throwIfFailed();
             }
             throw e;
@@ -333,24 +345,30 @@ public final class DefaultTransactionalProducer implements TransactionalProducer
 
     @Override
     public void close() {
-        close(clientSettings.attemptTimeout());
+        close(clientSettings.shutdownTimeout());
     }
 
     @Override
     public boolean close(Duration timeout) {
         checkNotInCallback();
-        synchronized (this) {
-            try {
-                if (fatal == null && decision != Decision.COMMIT) {
-                    abort(Durations.bounded(timeout));
-                }
-                return current == null;
-            } catch (MillraceException e) {
-                return false; // The transaction timeout aborts it.
-            } finally {
-                fatal = ProducerErrors.closed();
-                onClose.accept(this);
+        CloseDeadline deadline = CloseDeadline.after(timeout);
+        // During an outage, another thread can hold the lock until its commit times out.
+        boolean locked = Uninterruptibles.tryLockUninterruptibly(
+                lock, deadline.remaining().toNanos(), TimeUnit.NANOSECONDS);
+        try {
+            if (locked && fatalError() == null && decision != Decision.COMMIT) {
+                abort(deadline.limit(clientSettings.attemptTimeout()));
             }
+            return current == null;
+        } catch (MillraceException e) {
+            return false; // The transaction timeout aborts it.
+        } finally {
+            closed = true;
+            if (locked) {
+                lock.unlock();
+            }
+            Optional.ofNullable(current).ifPresent(TransactionWrites::discard);
+            onClose.accept(this);
         }
     }
 
@@ -363,9 +381,12 @@ public final class DefaultTransactionalProducer implements TransactionalProducer
     }
 
     private void exclusively(Runnable action) {
-        checkNotInCallback(); // The monitor's holder may be waiting for the callback.
-        synchronized (this) {
+        checkNotInCallback(); // The lock's holder may be waiting for the callback.
+        lock.lock();
+        try {
             action.run();
+        } finally {
+            lock.unlock();
         }
     }
 
@@ -375,8 +396,12 @@ public final class DefaultTransactionalProducer implements TransactionalProducer
                 method, request, RetryingCaller.Route.AnyBroker.ANY, true, clientSettings.attemptTimeout(), timeout)));
     }
 
+    private @Nullable MillraceException fatalError() {
+        return closed ? ProducerErrors.closed() : fatal;
+    }
+
     private void throwIfFatal() {
-        MillraceException error = fatal;
+        MillraceException error = fatalError();
         if (error != null) {
             throw ClientErrors.withCallerStack(error);
         }

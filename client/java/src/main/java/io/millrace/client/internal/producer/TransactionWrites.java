@@ -136,7 +136,7 @@ final class TransactionWrites {
                     wait();
                 }
             }
-            producer.close();
+            producer.closeForCommit();
         } catch (InterruptedException e) {
             throw ProducerErrors.interrupted(e);
         } catch (MillraceException e) {

@@ -5,6 +5,7 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.util.CloseDeadline;
 import io.millrace.client.internal.util.Durations;
 import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
@@ -54,6 +55,9 @@ public final class DefaultQueueConsumer implements QueueConsumer {
 
     private static final int CREDITS_MAX = 1_000_000;
 
+    /** The total capacity of the receive windows of one client. */
+    private static final int CLIENT_BUFFER_BYTES = 16 << 20;
+
     private enum State {
         OPEN,
         /** Waiting for running handlers. */
@@ -65,6 +69,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
     private record Demand(int messagesMax, CompletableFuture<List<QueueMessage>> result) {}
 
     final Object lock = new Object();
+    final ReceiveWindow window = new ReceiveWindow(CLIENT_BUFFER_BYTES);
     final ThrottledLog handlerFailures;
     final ThrottledLog leaseFailures;
 
@@ -138,8 +143,16 @@ public final class DefaultQueueConsumer implements QueueConsumer {
                 .setGroup(group)
                 .addAllTopics(topics)
                 .build();
-        QueueConnection.Connector connector = QueueConnection.connector(subscription, clientSettings, caller);
+        QueueConnection.Connector connector = QueueConnection.connector(subscription, clientSettings, caller, timers);
         return new DefaultQueueConsumer(group, settings, clientSettings, connector, caller.executor(), timers, random);
+    }
+
+    /** Limits this consumer to an equal share of the client's buffer, so that a slow one cannot starve the others. */
+    public void shareBuffer(int consumers) {
+        synchronized (lock) {
+            window.resize(CLIENT_BUFFER_BYTES / consumers);
+            scheduleFlush();
+        }
     }
 
     /** Runs the action once this consumer is closed. */
@@ -222,7 +235,12 @@ public final class DefaultQueueConsumer implements QueueConsumer {
                     this,
                     handler,
                     thrown -> fail(new MillraceException(
-                            ErrorCode.INTERNAL_ERROR, "the handler threw " + thrown, Map.of(), false, null, thrown)));
+                            ErrorCode.INTERNAL_ERROR,
+                            "a worker has failed: " + thrown,
+                            Map.of(),
+                            false,
+                            null,
+                            thrown)));
         }
         return closed.thenRun(() -> {
             if (failure != null) {
@@ -245,15 +263,29 @@ public final class DefaultQueueConsumer implements QueueConsumer {
 
     @Override
     public CompletableFuture<Void> closeAsync() {
-        beginClose();
+        return closeAsync(settings.shutdownTimeout());
+    }
+
+    @Override
+    public CompletableFuture<Void> closeAsync(Duration timeout) {
+        beginClose(CloseDeadline.after(timeout));
         return closed.copy();
     }
 
     @Override
     public void close() {
-        beginClose();
-        if (!isInHandler()) {
-            closed.join();
+        close(settings.shutdownTimeout());
+    }
+
+    @Override
+    public void close(Duration timeout) {
+        close(CloseDeadline.after(timeout));
+    }
+
+    public void close(CloseDeadline deadline) {
+        beginClose(deadline);
+        if (!isInHandler() && !Futures.awaitDone(closed, deadline.remaining())) {
+            abandon(); // The client may stop its timers next.
         }
     }
 
@@ -268,9 +300,11 @@ public final class DefaultQueueConsumer implements QueueConsumer {
         return handlers != null && handlers.ownsCurrentThread();
     }
 
-    /** Starts to close this consumer. */
-    public void beginClose() {
+    /** Starts to close this consumer. The earliest deadline of all calls applies. */
+    public void beginClose(CloseDeadline deadline) {
         synchronized (lock) {
+            timers.schedule(deadline.remainingForHandlers(), this::leave);
+            timers.schedule(deadline.remaining(), this::abandon);
             if (state != State.OPEN) {
                 scheduleFlush(); // The caller may be a callback that blocks the current flush.
                 return;
@@ -284,7 +318,6 @@ public final class DefaultQueueConsumer implements QueueConsumer {
                 leave();
             } else {
                 var unused = handlers.stopped().thenRun(this::leave);
-                timers.schedule(settings.shutdownTimeout(), this::leave);
                 scheduleFlush();
             }
         }
@@ -307,13 +340,26 @@ public final class DefaultQueueConsumer implements QueueConsumer {
         }
     }
 
+    /** Ends the closing without waiting for the broker any longer. */
+    private void abandon() {
+        synchronized (lock) {
+            leave();
+            sendRequest();
+            connection.close(clientSettings.attemptTimeout(), () -> {});
+            settlements.onDisconnected();
+            settlements.failOlderThan(Duration.ZERO, this::closeCause);
+            completions.add(() -> closed.complete(null));
+            scheduleFlush();
+        }
+    }
+
     private void fail(MillraceException cause) {
         synchronized (lock) {
             if (failure == null) {
                 failure = cause;
                 LOG.error("The consumer of share group {} has stopped: {}", group, cause.getMessage());
             }
-            beginClose();
+            beginClose(CloseDeadline.after(settings.shutdownTimeout()));
         }
     }
 
@@ -347,6 +393,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
 
     void forget(Delivery delivery) {
         leased.remove(delivery);
+        delivery.setInWindow(false);
     }
 
     private List<Delivery> take(int messagesMax) {
@@ -415,6 +462,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
         synchronized (lock) {
             for (int i = taken.size() - 1; i >= 0; i--) {
                 buffered.addFirst(taken.get(i));
+                taken.get(i).setInWindow(taken.get(i).isHeld());
             }
             scheduleFlush();
         }
@@ -425,17 +473,15 @@ public final class DefaultQueueConsumer implements QueueConsumer {
         if (stream == null) {
             return;
         }
-        ReceiveRequest.Builder request = ReceiveRequest.newBuilder().setCredits(grantCredits());
+        boolean wantsMessages = state == State.OPEN && (consumed || !demands.isEmpty());
+        ReceiveRequest.Builder request = ReceiveRequest.newBuilder().setCredits(wantsMessages ? grantCredits() : 0);
         settlements.drainTo(request);
-        if (request.getCredits() > 0 || request.getSettlementsCount() > 0) {
+        if (window.addTo(request, wantsMessages)) {
             stream.send(request.build());
         }
     }
 
     private int grantCredits() {
-        if (state != State.OPEN || (demands.isEmpty() && !consumed)) {
-            return 0;
-        }
         // A withdrawn request counts once. Otherwise, polling with a timeout of zero would never get a message.
         long wanted = demands.stream().mapToLong(Demand::messagesMax).sum() + settings.prefetch() - buffered.size();
         demands.removeIf(demand -> demand.result().isDone());
@@ -492,6 +538,10 @@ public final class DefaultQueueConsumer implements QueueConsumer {
                     received += deliveries.size();
                     leased.addAll(deliveries);
                     buffered.addAll(deliveries);
+                    for (Delivery delivery : deliveries) {
+                        window.onReceived(delivery.sizeBytes());
+                        delivery.setInWindow(true);
+                    }
                 }
             }
             scheduleFlush();
@@ -500,6 +550,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
         @Override
         public void onDisconnected() {
             credits = 0;
+            window.onDisconnected();
             settlements.onDisconnected();
             expireSettlements();
         }

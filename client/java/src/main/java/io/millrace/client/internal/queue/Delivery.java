@@ -28,6 +28,7 @@ final class Delivery implements QueueMessage {
 
     private final DefaultQueueConsumer consumer;
     private final ConsumerRecord record;
+    private final int sizeBytes;
 
     /** Without offsets. Messages share it, so that grouping their acknowledgements compares no fields. */
     private final Settlement acknowledgement;
@@ -38,6 +39,7 @@ final class Delivery implements QueueMessage {
     private long progressAtNanos;
     private boolean received;
     private boolean settled;
+    private boolean inWindow;
     /** Whether a handler processes this message on its own, so that a failure cannot be that of another message. */
     private volatile boolean hasHandler;
     /** Why the application can no longer settle the message. */
@@ -49,11 +51,13 @@ final class Delivery implements QueueMessage {
     private Delivery(
             DefaultQueueConsumer consumer,
             ConsumerRecord record,
+            int sizeBytes,
             Settlement acknowledgement,
             long leaseNanos,
             long nowNanos) {
         this.consumer = consumer;
         this.record = record;
+        this.sizeBytes = sizeBytes;
         this.acknowledgement = acknowledgement;
         this.leaseNanos = leaseNanos;
         this.leasedAtNanos = nowNanos;
@@ -77,7 +81,8 @@ final class Delivery implements QueueMessage {
                         .build();
             }
             ConsumerRecord record = QueueResponses.record(partition, messages.getRecords(i));
-            deliveries.add(new Delivery(consumer, record, acknowledgement, leaseNanos, nowNanos));
+            int sizeBytes = messages.getRecords(i).getSerializedSize();
+            deliveries.add(new Delivery(consumer, record, sizeBytes, acknowledgement, leaseNanos, nowNanos));
         }
         return deliveries;
     }
@@ -132,11 +137,24 @@ final class Delivery implements QueueMessage {
         checkLease(nowNanos);
         restartTimeout(nowNanos);
         received = true;
+        setInWindow(false);
         return isHeld();
     }
 
     void restartTimeout(long nowNanos) {
         progressAtNanos = nowNanos;
+    }
+
+    int sizeBytes() {
+        return sizeBytes;
+    }
+
+    /** Sets whether this message takes capacity of the {@link ReceiveWindow}. */
+    void setInWindow(boolean isInWindow) {
+        if (inWindow != isInWindow) {
+            inWindow = isInWindow;
+            consumer.window.use(isInWindow ? sizeBytes : -sizeBytes);
+        }
     }
 
     boolean isHeld() {
@@ -182,9 +200,7 @@ final class Delivery implements QueueMessage {
             finishHandler(action(Action.RELEASE, thrown.toString()));
             span.fail(thrown);
             consumer.handlerFailures.warn("The handler failed on delivery {} of {}", deliveryCount(), this, thrown);
-            if (thrown instanceof Error error) {
-                throw error;
-            }
+
         } finally {
             span.close();
         }
@@ -203,10 +219,12 @@ final class Delivery implements QueueMessage {
     private void checkLease(long nowNanos) {
         if (isHeld() && nowNanos - leasedAtNanos >= leaseNanos) {
             consumer.leaseFailures.warn("The lease of {} has expired, so it will be delivered again", this);
-            abandon(leaseError("is no longer leased, because the lease could not be renewed in time"));
+            abandon(leaseError("is no longer leased, because the lease could not be renewed within "
+                    + TimeUnit.NANOSECONDS.toMillis(leaseNanos) + " ms (lease.ms)"));
         }
     }
 
+    /** Interrupts the handler, because another member may now get this message, and then the next one of its key. */
     private void markLost(MillraceException cause) {
         lost = cause;
         if (handlerThread != null) {
@@ -238,6 +256,7 @@ final class Delivery implements QueueMessage {
     }
 
     private CompletableFuture<Void> submit(Settlement action) {
+        setInWindow(true);
         return consumer.submit(action, record.offset(), failure -> {
             consumer.forget(this);
             failure.ifPresent(cause -> consumer.leaseFailures.warn(

@@ -2,6 +2,7 @@ package io.millrace.client.internal.queue;
 
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
+import io.millrace.client.internal.consumer.MissingTopics;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryRules;
@@ -15,6 +16,7 @@ import io.millrace.protocol.v1.ReceiveRequest;
 import io.millrace.protocol.v1.ReceiveResponse;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
@@ -24,7 +26,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The stream of one queue consumer. It reconnects with the same member id until an error is permanent. It also waits
- * for a topic that does not exist. All methods and all listener calls run under the consumer's lock.
+ * while none of its topics exists. All methods and all listener calls run under the consumer's lock.
  */
 final class QueueConnection {
     private static final Logger LOG = LoggerFactory.getLogger(QueueConnection.class);
@@ -77,13 +79,18 @@ final class QueueConnection {
         this.listener = listener;
     }
 
-    static Connector connector(QueueSubscription subscription, ClientSettings settings, RetryingCaller caller) {
+    static Connector connector(
+            QueueSubscription subscription, ClientSettings settings, RetryingCaller caller, Timers timers) {
+        MissingTopics missingTopics = new MissingTopics(subscription.getGroup(), caller.metadata(), timers);
+        Set<String> topics = Set.copyOf(subscription.getTopicsList());
         return (memberId, onResponse) -> {
             // The metadata names the other brokers, which are needed if the bootstrap broker fails.
             var unused = caller.metadata().refresh(subscription.getTopics(0));
+            missingTopics.check(topics);
+            Consumer<ReceiveResponse> responses = onResponse.andThen(response -> missingTopics.check(topics));
             RetryingCaller.Exchange<ReceiveRequest, SessionStream<ReceiveRequest, ReceiveResponse>> open =
                     (connections, address, request, timeout) -> connections.openSession(
-                            address, QueueServiceGrpc.getReceiveMethod(), request, timeout, onResponse);
+                            address, QueueServiceGrpc.getReceiveMethod(), request, timeout, responses);
             return caller.call(new RetryingCaller.Request<>(
                             open,
                             ReceiveRequest.newBuilder()

@@ -6,6 +6,7 @@ import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.util.CloseDeadline;
 import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.producer.ProducerRecord;
@@ -59,7 +60,6 @@ final class DefaultHalfMessageProducer implements HalfMessageProducer {
     // Guarded by this object's lock.
     private final List<UndecidedCheck> undecided = new ArrayList<>();
     private State state = State.OPEN;
-    private long closeDeadlineNanos;
     private boolean pollFailed;
     private @Nullable Thread checkingThread;
 
@@ -261,27 +261,38 @@ final class DefaultHalfMessageProducer implements HalfMessageProducer {
         }
     }
 
-    /** Stops taking checks, and starts the shutdown timeout. */
+    /** Stops taking checks. */
     synchronized void beginClose() {
         if (state == State.OPEN) {
             state = State.CLOSING;
-            closeDeadlineNanos = System.nanoTime() + settings.shutdownTimeout().toNanos();
         }
     }
 
     @Override
-    public synchronized void close() {
+    public void close() {
+        close(settings.shutdownTimeout());
+    }
+
+    @Override
+    public void close(Duration timeout) {
+        close(CloseDeadline.after(timeout));
+    }
+
+    synchronized void close(CloseDeadline deadline) {
         beginClose();
         if (!Thread.currentThread().equals(checkingThread)) { // A checker cannot wait for itself.
-            awaitCheckEnd();
+            awaitCheckEnd(deadline);
         }
         onClosed.accept(this);
     }
 
-    private synchronized void awaitCheckEnd() {
+    private synchronized void awaitCheckEnd(CloseDeadline deadline) {
         try {
-            while (busy && state == State.CLOSING && closeDeadlineNanos - System.nanoTime() > 0) {
-                TimeUnit.NANOSECONDS.timedWait(this, closeDeadlineNanos - System.nanoTime());
+            while (busy
+                    && state == State.CLOSING
+                    && !deadline.remainingForHandlers().isZero()) {
+                TimeUnit.NANOSECONDS.timedWait(
+                        this, deadline.remainingForHandlers().toNanos());
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -289,9 +300,8 @@ final class DefaultHalfMessageProducer implements HalfMessageProducer {
         if (busy && state == State.CLOSING) {
             state = State.ABANDONED;
             LOG.warn(
-                    "Interrupting a check of producer group {} to close it; shutdownTimeout is {} ms",
-                    template.getProducerGroup(),
-                    settings.shutdownTimeout().toMillis());
+                    "Interrupting a check of producer group {} to close it (shutdownTimeout)",
+                    template.getProducerGroup());
             if (checkingThread != null) {
                 checkingThread.interrupt();
             }

@@ -3,6 +3,7 @@ package io.millrace.client.internal.scheduler;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.util.CloseDeadline;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.scheduler.HalfMessageProducer;
@@ -140,9 +141,13 @@ public final class DefaultScheduler implements Scheduler {
         return producer;
     }
 
-    /** Closes the producers of half messages, all within one shutdown timeout. */
-    public void closeProducers() {
+    /** Makes the producers of half messages take no more checks. */
+    public void stopChecks() {
         producers.forEach(DefaultHalfMessageProducer::beginClose);
-        producers.forEach(DefaultHalfMessageProducer::close);
+    }
+
+    /** Closes the producers of half messages. */
+    public void closeProducers(CloseDeadline deadline) {
+        producers.forEach(producer -> producer.close(deadline));
     }
 }

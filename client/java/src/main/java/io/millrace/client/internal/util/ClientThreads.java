@@ -1,6 +1,5 @@
 package io.millrace.client.internal.util;
 
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -24,7 +23,7 @@ public final class ClientThreads {
      * Returns an unbounded thread pool. If no further thread can be started, the task runs on the calling thread, so
      * that its response is not lost.
      */
-    public static ExecutorService pool() {
+    public static ThreadPoolExecutor pool() {
         return new ThreadPoolExecutor(
                 0, Integer.MAX_VALUE, 60, TimeUnit.SECONDS, new SynchronousQueue<>(), named("millrace-client")) {
             @Override

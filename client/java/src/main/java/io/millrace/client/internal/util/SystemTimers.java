@@ -3,6 +3,7 @@ package io.millrace.client.internal.util;
 import java.time.Duration;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -14,7 +15,8 @@ public final class SystemTimers implements Timers, AutoCloseable {
 
     public SystemTimers(Executor executor) {
         this.executor = executor;
-        timer = new ScheduledThreadPoolExecutor(1, ClientThreads.named("millrace-client-timer"));
+        timer = new ScheduledThreadPoolExecutor(
+                1, ClientThreads.named("millrace-client-timer"), new ThreadPoolExecutor.DiscardPolicy());
         timer.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
     }
 
@@ -31,9 +33,7 @@ public final class SystemTimers implements Timers, AutoCloseable {
     @Override
     @SuppressWarnings("FutureReturnValueIgnored") // The task handles its own errors.
     public void schedule(Duration delay, Runnable task) {
-        if (!timer.isShutdown()) {
-            timer.schedule(() -> executor.execute(task), delay.toNanos(), TimeUnit.NANOSECONDS);
-        }
+        timer.schedule(() -> executor.execute(task), delay.toNanos(), TimeUnit.NANOSECONDS);
     }
 
     @Override

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.WorkerSettings;
+import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.testing.Await;
 import java.util.List;
@@ -50,6 +51,29 @@ class WorkerPoolTest {
         release.countDown();
         workers.stop().join();
         assertThat(workers.isHandling()).isFalse();
+    }
+
+    @Test
+    void queueIsBoundedInBytesButTakesOneRecordOfAnySize() {
+        WorkerPool.OwnershipCheck suspended = new WorkerPool.OwnershipCheck() {
+            @Override
+            public boolean isSuspended() {
+                return true;
+            }
+
+            @Override
+            public boolean owns(ConsumerRecord record) {
+                return true;
+            }
+        };
+        var large = new ConsumerRecord(
+                new TopicPartition("orders", 0), 0, 0, null, Bytes.wrap(new byte[5 << 20]), List.of());
+        try (var workers = new WorkerPool(
+                WorkerSettings.DEFAULT.withWorkers(4), record -> {}, suspended, record -> {}, () -> {})) {
+            assertThat(workers.offer(large)).isTrue();
+            Await.until("the worker has taken the first record", () -> workers.offer(large));
+            assertThat(workers.offer(large)).isFalse();
+        }
     }
 
     /** A partition may be reassigned to another member while its records are queued. */

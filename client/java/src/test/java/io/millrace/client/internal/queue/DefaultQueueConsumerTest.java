@@ -141,6 +141,39 @@ class DefaultQueueConsumerTest {
     }
 
     @Test
+    void byteLimitCountsPrefetchedAndUnconfirmedMessagesAlsoOnANewStream() {
+        var queue = (DefaultQueueConsumer) open(QueueSettings.DEFAULT.withPrefetch(9));
+        var first = queue.receiveAsync(1);
+        runTasks();
+        queue.shareBuffer(4 << 20);
+        runTasks();
+        assertThat(stream.bytesLimit).as("two records of two bytes").isEqualTo(4);
+        stream.deliver(1, 2);
+        assertThat(stream.bytesLimit).isEqualTo(6);
+        stream.deliver(3);
+
+        confirming = false;
+        var unused = first.join().get(0).ack();
+        stream.cancel("outage");
+        advance(SECOND);
+        assertThat(stream.bytesLimit).isZero();
+        assertThat(queue.receiveAsync(2).join()).hasSize(2);
+        runTasks();
+        assertThat(stream.bytesLimit).isEqualTo(2);
+    }
+
+    @Test
+    void longerCloseTimeoutReplacesTheSetting() throws Exception {
+        QueueConsumer queue = open(QueueSettings.DEFAULT.withShutdownTimeout(SECOND));
+        var done = startHandler(queue, message -> new CountDownLatch(1).await());
+        var unused = queue.closeAsync(Duration.ofMinutes(3));
+        advance(Duration.ofMinutes(1));
+        assertThat(done).isNotDone();
+        advance(Duration.ofMinutes(1));
+        assertThat(done).isCompleted();
+    }
+
+    @Test
     void requestThatIsWithdrawnWhileItIsServedLosesNoMessage() {
         QueueConsumer queue = open(QueueSettings.DEFAULT);
         var first = queue.receiveAsync(1);
@@ -288,14 +321,57 @@ class DefaultQueueConsumerTest {
     }
 
     @Test
-    void errorInAHandlerReleasesTheMessageAndEndsProcessing() throws Exception {
-        var done = startHandler(open(QueueSettings.DEFAULT), message -> {
-            throw new AssertionError("broken");
-        });
-        runUntil(done::isDone);
+    void errorInAHandlerFailsOnlyItsMessage() throws Exception {
+        for (Error error :
+                List.of(new StackOverflowError(), new AssertionError(), new LinkageError(), new OutOfMemoryError())) {
+            sent.clear();
+            QueueConsumer queue = open(QueueSettings.DEFAULT);
+            var done = startHandler(queue, message -> {
+                throw error;
+            });
+            runUntil(() -> stream.credits == 1 || done.isDone());
 
-        assertThat(failureOf(done)).hasMessageContaining("broken");
-        assertThat(sent).extracting(Settlement::getAction).containsExactly(Action.RELEASE);
+            assertThat(done).isNotDone();
+            assertThat(sent).extracting(Settlement::getAction).containsExactly(Action.RELEASE);
+            runUntil(queue.closeAsync()::isDone);
+        }
+    }
+
+    /** With key order, another member may get this message and then the next one of its key. */
+    @Test
+    void handlerIsInterruptedWhenAnOutageOutlastsItsLease() throws Exception {
+        QueueConsumer queue = open(QueueSettings.DEFAULT);
+        var ack = new CompletableFuture<CompletableFuture<Void>>();
+        var done = startHandler(queue, message -> {
+            try {
+                new CountDownLatch(1).await();
+            } catch (InterruptedException e) {
+                ack.complete(message.ack());
+            }
+        });
+        connectError = ErrorCode.CONNECTION_FAILED;
+        stream.cancel("outage");
+        advance(LEASE.minus(SECOND));
+        assertThat(queue.stats().inFlight()).isEqualTo(1);
+        advance(SECOND);
+
+        assertThat(failureOf(ack.join())).hasMessageContaining("lease.ms");
+        assertThat(done).isNotDone();
+        var unused = queue.closeAsync();
+        advance(QueueSettings.DEFAULT.shutdownTimeout());
+    }
+
+    @Test
+    void closeFailsUnconfirmedSettlementsAtItsDeadline() {
+        QueueConsumer queue = open(QueueSettings.DEFAULT.withShutdownTimeout(SECOND));
+        confirming = false;
+        var ack = receiveOne(queue).ack();
+        var closed = queue.closeAsync();
+        advance(SECOND);
+
+        assertThat(closed).isCompleted();
+        assertThat(failureOf(ack).errorCode()).isEqualTo(ErrorCode.CLOSED);
+        assertThat(failureOf(ack).isOutcomeUnknown()).isTrue();
     }
 
     @Test
@@ -396,6 +472,7 @@ class DefaultQueueConsumerTest {
         final CompletableFuture<Void> ended = new CompletableFuture<>();
         final Consumer<ReceiveResponse> responses;
         int credits;
+        long bytesLimit;
 
         FakeStream(Consumer<ReceiveResponse> responses) {
             this.responses = responses;
@@ -437,6 +514,7 @@ class DefaultQueueConsumerTest {
         @Override
         public void send(ReceiveRequest request) {
             credits += request.getCredits();
+            bytesLimit = request.getTotalBytesLimit();
             sent.addAll(request.getSettlementsList());
             if (confirming && request.getSettlementsCount() > 0) {
                 tasks.add(() -> respond(SettlementResult.newBuilder()));
