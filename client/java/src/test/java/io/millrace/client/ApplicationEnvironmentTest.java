@@ -2,7 +2,6 @@ package io.millrace.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.client.common.Transport;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
@@ -41,7 +40,6 @@ class ApplicationEnvironmentTest {
         public static void main(String[] args) {
             try (MillraceClient client = MillraceClient.builder()
                             .bootstrap(args[0])
-                            .transport(Transport.GRPC)
                             .build();
                     Producer producer = client.newProducer()) {
                 producer.sendSync(ProducerRecord.of("t", Bytes.utf8("k"), Bytes.utf8("hello")));

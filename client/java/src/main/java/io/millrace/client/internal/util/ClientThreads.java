@@ -35,7 +35,7 @@ public final class ClientThreads {
      * Returns an unbounded thread pool. If no further thread can be started, the task runs on the calling thread, so
      * that its response is not lost.
      */
-    public static ExecutorService pool() {
+    public static ThreadPoolExecutor pool() {
         return new ThreadPoolExecutor(
                 0, Integer.MAX_VALUE, 60, TimeUnit.SECONDS, new SynchronousQueue<>(), named("millrace-client")) {
             @Override
