@@ -6,8 +6,8 @@ import java.util.OptionalInt;
 /**
  * The partition for records that are written as a unit: a produce request, or an atomic batch of the Java client.
  *
- * <p>A record never leaves the partition of its key because of the records around it. A record that may go to any
- * partition goes where the others go.
+ * <p>If two records need different partitions, for example because of their keys, the whole batch is refused. A record
+ * that may go to any partition goes where the others go.
  */
 public sealed interface BatchPlacement {
     /** No record needs a particular partition, so the caller chooses one. */

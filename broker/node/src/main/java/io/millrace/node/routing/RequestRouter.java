@@ -44,7 +44,7 @@ import org.jspecify.annotations.Nullable;
  *  sent      response                             success or error, as the leader reports
  *  sent      "not leader"                         waiting
  *  sent      the route to the leader was lost     waiting if retriable, otherwise outcome unknown
- *  sent      the leader has changed               the same, but a write first waits briefly for its response
+ *  sent      the leader has changed               waiting if retriable, otherwise outcome unknown after 250 ms
  *  sent      deadline                             outcome unknown for a write, no leader for a read
  * </pre>
  *
@@ -365,8 +365,9 @@ awaitFormerLeader(request);
     }
 
     /**
- * A leader that transfers its leadership responds to every write, but the news of its successor can arrive first.
- * Failing the write at that moment would make routine leader balancing visible to clients that cannot retry.
+ * Waits briefly for the former leader's response, and then fails the write with an unknown outcome. After a leadership
+ * transfer, the former leader responds to every write, but the router can learn of the new leader first. Failing the
+ * write at that moment would make routine leader balancing visible to clients that cannot retry.
  */
 private void awaitFormerLeader(Pending request) {
 ResponseOverdue overdue = new ResponseOverdue(request.attemptId);

@@ -9,7 +9,7 @@ import java.time.Duration;
  * @param workers the number of handler threads; at least 1. Default: 1
  * @param prefetch how many messages to request beyond the demand; at least 0. Prefetching increases throughput, but
  *     withholds messages from other members. A message with a higher priority does not overtake them. The queue
- *     consumers of a client prefetch at most 16 MiB together, plus one message each. Default: 0
+ *     consumers of a client share 16 MiB equally, plus one message each. After another consumer opens, the earlier ones can exceed their share until they have processed their prefetched messages. Default: 0
  * @param inFlightMax the maximum number of leased messages; at least 1. A message counts until the broker confirms that
  *     it is settled. Default: 1,000
  * @param processingTimeout how long the application may hold a message; positive. The consumer renews the lease for

@@ -18,7 +18,8 @@ final class FetchResponseEncoder {
 
     /**
      * Announces a response to the transport, and returns the message for Akka gRPC. If the records are in a file, that
-     * message has none, and its next offset makes the client repeat the fetch.
+     * message is a placeholder without records. The transport sends it only if the file cannot be opened, and the
+     * client then fetches the same offset again.
      */
     static OutboundResponse<FetchStreamResponse> announce(
             OutboundResponse<FetchStreamResponse> response, long requestedOffset, FileResponses transport) {

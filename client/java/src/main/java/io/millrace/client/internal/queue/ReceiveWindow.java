@@ -39,7 +39,8 @@ final class ReceiveWindow {
     }
 
     /**
-     * Adds the limit to a request. An empty request gets it only if the change cannot wait for the next one.
+     * Adds the limit to a request. A request without credits or settlements is sent only to raise a limit that the
+     * broker has reached, or to lower the limit after a resize.
      *
      * @param wantsMessages whether the limit may rise
      * @return whether the request must be sent

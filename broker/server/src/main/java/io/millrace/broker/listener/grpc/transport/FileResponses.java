@@ -11,8 +11,8 @@ import java.util.concurrent.ConcurrentLinkedQueue;
  * The responses of one stream whose records are still in a segment file (docs/design/requests.md#reads-from-files).
  *
  * <p>Akka gRPC can carry only bytes on the heap. For such a response, the service therefore emits a valid message
- * without records, and adds the complete response here. The transport sends that one instead, unless the file has been
- * deleted in the meantime. Thread-safe, for one producer and one consumer.
+ * without records, and adds the complete response here. The transport sends the complete response, or the message
+ * without records if the file cannot be opened. Thread-safe, for one producer and one consumer.
  */
 public final class FileResponses {
     /** The attribute of the HTTP response that passes an instance to the transport. */

@@ -9,8 +9,8 @@ import java.io.IOException;
 import java.nio.channels.WritableByteChannel;
 
 /**
- * The next bytes of an open {@link FileSlice}, which Netty sends with sendfile. The slice tracks its own position, so its
- * regions must be written in order.
+ * The next bytes of an open {@link FileSlice}, which Netty sends with sendfile. The slice tracks its own position, so
+ * its regions must be written in order.
  */
 final class FileSliceRegion extends AbstractReferenceCounted implements FileRegion {
     /** Netty's own estimator counts a region as empty. A long response would then delay those of all other calls. */

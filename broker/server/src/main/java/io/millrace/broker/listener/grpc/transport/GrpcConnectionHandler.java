@@ -47,7 +47,7 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
     private static final RateLimitedLog LOG = new RateLimitedLog(LoggerFactory.getLogger(GrpcConnectionHandler.class));
     private static final int CHECKS_PER_RECEIVE_TIMEOUT = 8;
 
-    /** Allows one system call to write 256 KiB. What exceeds Netty's default of 64 KiB is charged if it has to wait. */
+    /** Allows one system call to write 256 KiB. Output that has to wait is charged to the receive memory. */
 private static final WriteBufferWaterMark LARGE_WRITES = new WriteBufferWaterMark(WriteBufferWaterMark.DEFAULT.low(), 256 << 10);
 
 private final GrpcTransport transport;
@@ -160,7 +160,10 @@ updateAccount();
 }
 }); } }
 
-/** Writes less at a time while memory is scarce. Otherwise consumers on a slow link would evict each other. */
+/**
+ * Lowers the high water mark to 64 KiB while receive memory is scarce. Otherwise the waiting output of slow consumers
+ * would fill the pool, which would then evict their connections.
+ */
 @Override
 public void flush(ChannelHandlerContext current) {
 // If the mark fell below the waiting bytes, the channel would accept nothing but still count as writable.

@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
  * An incremental parser that splits the data of one HTTP/2 stream into gRPC messages.
  *
  * <p>A message is a compression flag of one byte, a length of four bytes, and the payload. An oversized message is
- * rejected by its length. The buffer grows with the bytes received, and is never more than twice their size. The previous
- * message counts as received too, so a stream of similar messages allocates each buffer only once.
+ * rejected by its length. The buffer grows with the bytes received, and is never more than twice their size. The
+ * previous message counts as received too, so a stream of similar messages allocates each buffer only once.
  *
  * <p>Not thread-safe.
  */

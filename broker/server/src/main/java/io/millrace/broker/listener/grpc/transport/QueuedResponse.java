@@ -89,8 +89,8 @@ buffer.release();
 }
 
 /**
- * The listener must not retain this object. If the call is reset while its last frame waits for the socket, the
- * message's heap bytes are no longer charged.
+ * Completes the promise when the last frame is written. The write's listeners must not reference this object. A reset
+ * releases the call's memory account, so they would keep the message on the heap without a charge.
  */
 @Override
 public void writeComplete() {
