@@ -71,8 +71,7 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
                         "unparsed_request_bytes",
                         2 * live.get().clientListener().limits().receiveBytesMax()));
         GrpcServer grpc = new GrpcServer(system, live, apis, readiness::isReady);
-        List<ClientProtocol> protocols = List.of(
-                grpc,  new KafkaProtocol(apis, live, queues, meters));
+        List<ClientProtocol> protocols = List.of(grpc, new KafkaProtocol(apis, live, queues, meters));
 
         registerMeters(meters, protocols);
         clients.connections().setQuota(apis.quotas().connections(), apis.quotas()::owner);

@@ -139,11 +139,11 @@ class AuthenticationTest {
         stream.onNext(request);
         responded.get();
 
-            SecurityServiceGrpc.newBlockingStub(broker.channel())
-                    .deleteUser(DeleteUserRequest.newBuilder().setName("dave").build());
+        SecurityServiceGrpc.newBlockingStub(broker.channel())
+                .deleteUser(DeleteUserRequest.newBuilder().setName("dave").build());
 
-            stream.onNext(request);
-            assertThat(ended.get().getDescription()).contains("the session has expired");
+        stream.onNext(request);
+        assertThat(ended.get().getDescription()).contains("the session has expired");
         assertThat(broker.http("GET", "/api/v1/identity", dave, Optional.empty())
                         .statusCode())
                 .isEqualTo(401);

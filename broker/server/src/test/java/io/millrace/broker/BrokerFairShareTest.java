@@ -52,8 +52,7 @@ class BrokerFairShareTest {
         List<RawGrpcStream> held = new ArrayList<>();
         do {
             held.add(connect("mallory"));
-        } while (held.size() < 20
-                && held.get(held.size() - 1).isAccepted());
+        } while (held.size() < 20 && held.get(held.size() - 1).isAccepted());
 
         assertThat(held).hasSizeBetween(9, 11);
         try (RawGrpcStream bob = connect("bob")) {

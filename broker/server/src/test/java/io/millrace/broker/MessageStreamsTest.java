@@ -1,12 +1,12 @@
 package io.millrace.broker;
 
-import io.millrace.protocol.ClusterIdHeader;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
-import io.grpc.stub.MetadataUtils;
-import io.grpc.Metadata;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.grpc.Metadata;
+import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
+import io.grpc.stub.MetadataUtils;
+import io.millrace.protocol.ClusterIdHeader;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.ErrorReason;
@@ -116,17 +116,21 @@ class MessageStreamsTest extends SingleBrokerTestBase {
         }
     }
 
-/** The Java client identifies the request by its size. */
-@Test
-void oversizedRequestEndsItsStreamWithItsSize() throws Exception {
-try (RawGrpcStream stream = RawGrpcStream.open(broker, "ProduceStream")) {
-ProduceStreamRequest large = produce(1, ProduceRequest.newBuilder().setRecordBatches(ByteString.copyFrom(new byte[REQUEST_BYTES_MAX + MIB])).build());
-stream.send(large);
-GrpcError error = errorOf(stream.awaitEnd());
-assertThat(error.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
-assertThat(error.data()).containsEntry("size_bytes", Integer.toString(large.getSerializedSize()));
-}
-}
+    /** The Java client identifies the request by its size. */
+    @Test
+    void oversizedRequestEndsItsStreamWithItsSize() throws Exception {
+        try (RawGrpcStream stream = RawGrpcStream.open(broker, "ProduceStream")) {
+            ProduceStreamRequest large = produce(
+                    1,
+                    ProduceRequest.newBuilder()
+                            .setRecordBatches(ByteString.copyFrom(new byte[REQUEST_BYTES_MAX + MIB]))
+                            .build());
+            stream.send(large);
+            GrpcError error = errorOf(stream.awaitEnd());
+            assertThat(error.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
+            assertThat(error.data()).containsEntry("size_bytes", Integer.toString(large.getSerializedSize()));
+        }
+    }
 
     @Test
     void requestsBeyondInFlightLimitAllGetResponses(@TempDir Path other) throws Exception {
@@ -134,8 +138,8 @@ assertThat(error.data()).containsEntry("size_bytes", Integer.toString(large.getS
         try (TestBroker busy = TestBroker.start(other, Map.of("millrace.client.max-in-flight-requests", "3"));
                 RawGrpcStream connection = RawGrpcStream.open(busy, "ProduceStream")) {
             for (int i = 0; i < count; i++) {
-connection.send(produce(i, records("none", 0, value("x"))));
-}
+                connection.send(produce(i, records("none", 0, value("x"))));
+            }
             BitSet responded = new BitSet();
             for (int i = 0; i < count; i++) {
                 responded.set((int) receiveResponse(connection).getCorrelationId());
@@ -144,16 +148,19 @@ connection.send(produce(i, records("none", 0, value("x"))));
         }
     }
 
-@Test
-void streamForAnotherClusterIsRejected() {
-newTopic(1); // after this, the broker has a cluster id
-Metadata headers = new Metadata();
-headers.put(Metadata.Key.of(ClusterIdHeader.NAME, Metadata.ASCII_STRING_MARSHALLER), "another");
-var channel = NettyChannelBuilder.forAddress("127.0.0.1", broker.clientPort()).usePlaintext().intercept(MetadataUtils.newAttachHeadersInterceptor(headers)).build();
-try (RawGrpcStream stranger = new RawGrpcStream(channel, "ProduceStream")) {
-assertThat(failure(stranger::receive).reason()).isEqualTo(ErrorReason.INCONSISTENT_CLUSTER_ID);
-}
-}
+    @Test
+    void streamForAnotherClusterIsRejected() {
+        newTopic(1); // after this, the broker has a cluster id
+        Metadata headers = new Metadata();
+        headers.put(Metadata.Key.of(ClusterIdHeader.NAME, Metadata.ASCII_STRING_MARSHALLER), "another");
+        var channel = NettyChannelBuilder.forAddress("127.0.0.1", broker.clientPort())
+                .usePlaintext()
+                .intercept(MetadataUtils.newAttachHeadersInterceptor(headers))
+                .build();
+        try (RawGrpcStream stranger = new RawGrpcStream(channel, "ProduceStream")) {
+            assertThat(failure(stranger::receive).reason()).isEqualTo(ErrorReason.INCONSISTENT_CLUSTER_ID);
+        }
+    }
 
     @Test
     void shutdownCompletesProduceStreamsAndFailsFetchStreams(@TempDir Path other) throws Exception {
@@ -167,7 +174,7 @@ assertThat(failure(stranger::receive).reason()).isEqualTo(ErrorReason.INCONSISTE
                     .setRequest(FetchRequest.newBuilder().setTopic("none"))
                     .build());
             assertThat(consumer.isAccepted()).isTrue();
-Thread stop = new Thread(stopping.broker()::close);
+            Thread stop = new Thread(stopping.broker()::close);
             stop.start();
             assertThat(producer.awaitEnd().getStatus().isOk()).isTrue();
             assertThat(errorOf(consumer.awaitEnd()).reason()).isEqualTo(ErrorReason.BROKER_NOT_READY);

@@ -200,8 +200,7 @@ class QuotaTest extends SingleBrokerTestBase {
         var secondChannel = SecurityServiceGrpc.newBlockingStub(broker.newChannel(Optional.empty(), Optional.empty()));
         RawGrpcStream second = connectWhenAllowed();
         try (RawGrpcStream third = RawGrpcStream.open(broker, "ProduceStream")) {
-            assertThat(errorOf(third.awaitEnd()).reason())
-                    .isEqualTo(ErrorReason.QUOTA_EXCEEDED);
+            assertThat(errorOf(third.awaitEnd()).reason()).isEqualTo(ErrorReason.QUOTA_EXCEEDED);
         }
         GrpcError rejected = failure(() -> secondChannel.listQuotas(ListQuotasRequest.getDefaultInstance()));
         assertThat(rejected.reason()).isEqualTo(ErrorReason.QUOTA_EXCEEDED);

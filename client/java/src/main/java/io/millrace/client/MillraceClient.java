@@ -1,6 +1,5 @@
 package io.millrace.client;
 
-import io.millrace.client.internal.network.ClientSockets;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
@@ -33,6 +32,7 @@ import io.millrace.client.internal.consumer.DefaultConsumer;
 import io.millrace.client.internal.consumer.DefaultPartitionImporter;
 import io.millrace.client.internal.consumer.DefaultPartitionReader;
 import io.millrace.client.internal.network.ClientSettings;
+import io.millrace.client.internal.network.ClientSockets;
 import io.millrace.client.internal.network.ClusterIdPin;
 import io.millrace.client.internal.network.ConnectionPool;
 import io.millrace.client.internal.network.Futures;
@@ -125,8 +125,7 @@ public final class MillraceClient implements AutoCloseable {
         this.roleVersion = pin.roleVersion();
         this.timers = timers;
         this.random = random;
-        this.connections =
-                new ConnectionPool(channels, security, executor, timers, random.nextInt());
+        this.connections = new ConnectionPool(channels, security, executor, timers, random.nextInt());
         this.caller = new RetryingCaller(settings, connections, timers, monitorTimers, random);
         this.scheduler = new DefaultScheduler(settings, caller, timers);
         this.onClose = onClose;
@@ -777,7 +776,7 @@ public final class MillraceClient implements AutoCloseable {
             ClientSecurity security = ClientSecurity.of(tls, credentials, executor);
             SystemTimers timers = new SystemTimers(executor);
             ClusterIdPin pin = new ClusterIdPin(clusterId, roleVersion);
-ClientSockets sockets = new ClientSockets();
+            ClientSockets sockets = new ClientSockets();
             return new MillraceClient(
                     settings,
                     address -> open(address, sockets, executor, pin, security, settings.clientId()),
@@ -789,21 +788,23 @@ ClientSockets sockets = new ClientSockets();
                     // Random is thread-safe, unlike most other generators.
                     new Random(),
                     () -> {
-sockets.close();
-timers.close();
-// End the idle threads. shutdown() would reject the tasks with which gRPC ends its calls.
-executor.setKeepAliveTime(0, TimeUnit.NANOSECONDS);
+                        sockets.close();
+                        timers.close();
+                        // End the idle threads. shutdown() would reject the tasks with which gRPC ends its calls.
+                        executor.setKeepAliveTime(0, TimeUnit.NANOSECONDS);
                     });
         }
 
-        private static ManagedChannel open( HostPort address, ClientSockets sockets,
+        private static ManagedChannel open(
+                HostPort address,
+                ClientSockets sockets,
                 ExecutorService executor,
                 ClusterIdPin pin,
                 ClientSecurity security,
                 String clientId) {
             Metadata headers = new Metadata();
             headers.put(Metadata.Key.of(ClientIdHeader.NAME, Metadata.ASCII_STRING_MARSHALLER), clientId);
-return security.applyTo(sockets.applyTo(GrpcProviders.channelTo(address)))
+            return security.applyTo(sockets.applyTo(GrpcProviders.channelTo(address)))
                     .intercept(pin, MetadataUtils.newAttachHeadersInterceptor(headers))
                     .executor(executor)
                     .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) CONNECT_TIMEOUT.toMillis())

@@ -38,9 +38,8 @@ class ApplicationEnvironmentTest {
         private Application() {}
 
         public static void main(String[] args) {
-            try (MillraceClient client = MillraceClient.builder()
-                            .bootstrap(args[0])
-                            .build();
+            try (MillraceClient client =
+                            MillraceClient.builder().bootstrap(args[0]).build();
                     Producer producer = client.newProducer()) {
                 producer.sendSync(ProducerRecord.of("t", Bytes.utf8("k"), Bytes.utf8("hello")));
             }

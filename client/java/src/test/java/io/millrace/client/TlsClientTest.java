@@ -83,8 +83,7 @@ class TlsClientTest {
         try (ServerSocket plaintext = new ServerSocket(0, 5, InetAddress.getLoopbackAddress())) {
             new Thread(() -> respondInPlaintext(plaintext)).start();
 
-            assertThat(problemWith("127.0.0.1:" + plaintext.getLocalPort()))
-                    .isEqualTo("tls_not_supported");
+            assertThat(problemWith("127.0.0.1:" + plaintext.getLocalPort())).isEqualTo("tls_not_supported");
         }
     }
 

@@ -75,8 +75,7 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
      * @param timeout the time from the first to the last byte of a frame, not counting pauses and waits
      * @param frameBytesMax the size limit, evaluated for each frame after the previous one has been handled
      */
-    public BoundedFrameDecoder(
-            ReceiveMemoryPool pool, Duration timeout, IntSupplier frameBytesMax) {
+    public BoundedFrameDecoder(ReceiveMemoryPool pool, Duration timeout, IntSupplier frameBytesMax) {
         this.pool = pool;
         this.timeout = timeout;
         this.frameBytesMax = frameBytesMax;
@@ -244,7 +243,7 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     }
 
     /** Returns false if the connection was evicted. A frame that is about to be delivered is not charged. */
-    private boolean grow(int needed,  boolean isComplete) {
+    private boolean grow(int needed, boolean isComplete) {
         int capacity = needed;
         if (!isComplete) {
             long wanted = (long) Math.max(needed, earlierFrameBytes) * GROWTH_FACTOR;

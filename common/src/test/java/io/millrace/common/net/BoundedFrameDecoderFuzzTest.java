@@ -23,8 +23,8 @@ class BoundedFrameDecoderFuzzTest {
         }
         int readBytes = 1 + Byte.toUnsignedInt(input[0]);
         ReceiveMemoryPool pool = new ReceiveMemoryPool(FRAME_BYTES_MAX);
-        EmbeddedChannel channel = new EmbeddedChannel(
-                new BoundedFrameDecoder(pool, Duration.ofDays(1), () -> FRAME_BYTES_MAX));
+        EmbeddedChannel channel =
+                new EmbeddedChannel(new BoundedFrameDecoder(pool, Duration.ofDays(1), () -> FRAME_BYTES_MAX));
         for (int at = 1; at < input.length && channel.isOpen(); at += readBytes) {
             channel.pipeline()
                     .fireChannelRead(Unpooled.wrappedBuffer(input, at, Math.min(readBytes, input.length - at)));

@@ -30,7 +30,6 @@ class BoundedFrameDecoderTest {
             channel.freezeTime();
         }
 
-
         @Override
         public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
             rejections.add(((FrameRejectedException) cause).reason());

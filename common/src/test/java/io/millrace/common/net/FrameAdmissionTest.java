@@ -39,8 +39,7 @@ class FrameAdmissionTest {
         int completed;
 
         Client(String holder) {
-            var decoder = new BoundedFrameDecoder(
-                    pool, Duration.ofSeconds(30), () -> LARGEST_FRAME_BYTES);
+            var decoder = new BoundedFrameDecoder(pool, Duration.ofSeconds(30), () -> LARGEST_FRAME_BYTES);
             decoder.chargeTo(() -> holder);
             channel = EmbeddedChannel.builder()
                     .ticker(ticker)

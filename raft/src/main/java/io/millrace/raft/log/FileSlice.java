@@ -96,26 +96,26 @@ public final class FileSlice implements Closeable {
         return nextOffset;
     }
 
-/** Sends as many of the next {@code bytesMax} bytes as the socket accepts, and returns their number. */
-public int sendTo(WritableByteChannel socket, int bytesMax) throws IOException {
-ReadHandleCache.Handle handle = requireOpen();
-int total = 0;
-while (rangeIndex < ranges.size() && total < bytesMax) {
-Range range = ranges.get(rangeIndex);
-long position = range.position() + sentBytesOfRange;
-int wanted = Math.min(bytesMax - total, range.bytes() - sentBytesOfRange);
-int sent = handle.file().transferTo(position, wanted, socket);
-if (sent == 0) {
-if (position >= handle.file().size()) {
-throw new IOException("segment file was truncated while it was being sent");
-}
-break;
-}
-advance(sent);
-total += sent;
-}
-return total;
-}
+    /** Sends as many of the next {@code bytesMax} bytes as the socket accepts, and returns their number. */
+    public int sendTo(WritableByteChannel socket, int bytesMax) throws IOException {
+        ReadHandleCache.Handle handle = requireOpen();
+        int total = 0;
+        while (rangeIndex < ranges.size() && total < bytesMax) {
+            Range range = ranges.get(rangeIndex);
+            long position = range.position() + sentBytesOfRange;
+            int wanted = Math.min(bytesMax - total, range.bytes() - sentBytesOfRange);
+            int sent = handle.file().transferTo(position, wanted, socket);
+            if (sent == 0) {
+                if (position >= handle.file().size()) {
+                    throw new IOException("segment file was truncated while it was being sent");
+                }
+                break;
+            }
+            advance(sent);
+            total += sent;
+        }
+        return total;
+    }
 
     /**
      * Reads as many of the remaining bytes as fit into the buffer, and counts them as sent. This replaces {@link

@@ -62,10 +62,12 @@ class FileSliceTest {
     private static byte[] sendAll(FileSlice slice, Random random) throws IOException {
         PartialWriteSocket socket = new PartialWriteSocket(random);
         while (socket.received.size() < slice.sizeBytes()) {
-int before = socket.received.size();
-int bytesMax = 1 + random.nextInt(2 * LARGE);
-assertThat(slice.sendTo(socket, bytesMax)).isEqualTo(socket.received.size() - before).isLessThanOrEqualTo(bytesMax);
-}
+            int before = socket.received.size();
+            int bytesMax = 1 + random.nextInt(2 * LARGE);
+            assertThat(slice.sendTo(socket, bytesMax))
+                    .isEqualTo(socket.received.size() - before)
+                    .isLessThanOrEqualTo(bytesMax);
+        }
         slice.close();
         return socket.received.toByteArray();
     }

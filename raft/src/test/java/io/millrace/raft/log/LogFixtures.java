@@ -141,13 +141,13 @@ public final class LogFixtures {
         return open(storage, SMALL);
     }
 
-/** Opens a log whose first segment has five entries that are large enough for a {@link FileSlice}. */
-public static SegmentedLog withLargeEntries(Storage storage) throws IOException {
-SegmentedLog log = open(storage, new LogSettings(1 << 20, 30_000, 4_096));
-log.append(entriesAfter(List.of(), 5, 1, 150_000));
-log.sync();
-return log;
-}
+    /** Opens a log whose first segment has five entries that are large enough for a {@link FileSlice}. */
+    public static SegmentedLog withLargeEntries(Storage storage) throws IOException {
+        SegmentedLog log = open(storage, new LogSettings(1 << 20, 30_000, 4_096));
+        log.append(entriesAfter(List.of(), 5, 1, 150_000));
+        log.sync();
+        return log;
+    }
 
     static SegmentedLog open(Storage storage, LogSettings settings) throws IOException {
         return SegmentedLog.open(storage, settings, OffsetReader.recordBatches(), new Random(42)::nextLong);

@@ -37,8 +37,8 @@ class OverloadTest {
                 ProcessCluster.secure(directory, 1, id -> "millrace.client.receive-memory = 6 MiB")) {
             cluster.start(1, "-Xmx1g");
             cluster.awaitReady(1);
-                writeAtOnce(cluster);
-                assertNothingWasShed(cluster);
+            writeAtOnce(cluster);
+            assertNothingWasShed(cluster);
         }
     }
 
@@ -82,15 +82,14 @@ class OverloadTest {
                 }
             }
             fetchWithKafkaConsumers(cluster);
-                try (MillraceClient client =
-                        cluster.clientBuilder().build()) {
-                    var counts = IntStream.range(0, CONSUMERS)
-                            .mapToObj(i -> client.reader("large", i % PARTITIONS)
-                                    .fetch(0, FetchOptions.DEFAULT.withBytesMax(16 << 10))
-                                    .thenApply(fetched -> fetched.records().size()))
-                            .toList();
-                    assertThat(counts).allMatch(count -> count.join() == 1);
-                }
+            try (MillraceClient client = cluster.clientBuilder().build()) {
+                var counts = IntStream.range(0, CONSUMERS)
+                        .mapToObj(i -> client.reader("large", i % PARTITIONS)
+                                .fetch(0, FetchOptions.DEFAULT.withBytesMax(16 << 10))
+                                .thenApply(fetched -> fetched.records().size()))
+                        .toList();
+                assertThat(counts).allMatch(count -> count.join() == 1);
+            }
             assertNothingWasShed(cluster);
             Await.until("the response memory is released", () -> metrics(cluster)
                     .contains("millrace_response_buffer_bytes 0.0"));

@@ -1,7 +1,5 @@
 package io.millrace.integration;
 
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
@@ -16,18 +14,21 @@ import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("slow")
 @Timeout(180)
 class FileReadsTest {
     /** The cache is too small for the records, so they are sent from the segment file. */
     @ParameterizedTest
-@ValueSource(booleans = {false, true})
-void clientReadsRecordsFromFiles(boolean usesTls) {
-Map<String, String> settings = Map.of("millrace.partition.cache-size", "1 KiB");
-try (EmbeddedCluster cluster = usesTls ? EmbeddedCluster.startSecure(1, settings) : EmbeddedCluster.start(1, settings);
-MillraceClient client = cluster.client()) {
-writeAndRead(client, "old");
+    @ValueSource(booleans = {false, true})
+    void clientReadsRecordsFromFiles(boolean usesTls) {
+        Map<String, String> settings = Map.of("millrace.partition.cache-size", "1 KiB");
+        try (EmbeddedCluster cluster =
+                        usesTls ? EmbeddedCluster.startSecure(1, settings) : EmbeddedCluster.start(1, settings);
+                MillraceClient client = cluster.client()) {
+            writeAndRead(client, "old");
         }
     }
 

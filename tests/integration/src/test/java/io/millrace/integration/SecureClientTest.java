@@ -139,11 +139,9 @@ class SecureClientTest {
 
         assertThat(fetchFailure(builder().tls(foreign)).metadata())
                 .containsEntry("problem", "client_certificate_rejected");
-        assertThat(fetchFailure(builder().tls(TlsSettings.systemTrust()))
-                        .metadata())
+        assertThat(fetchFailure(builder().tls(TlsSettings.systemTrust())).metadata())
                 .containsEntry("problem", "untrusted_certificate");
-        assertThat(fetchFailure(MillraceClient.builder()
-                                .bootstrap(cluster.bootstrap()))
+        assertThat(fetchFailure(MillraceClient.builder().bootstrap(cluster.bootstrap()))
                         .metadata())
                 .containsEntry("problem", "tls_required");
         assertThat(fetchFailure(builder()).errorCode()).isEqualTo(ErrorCode.NOT_AUTHENTICATED);
@@ -193,8 +191,7 @@ class SecureClientTest {
             return token(Instant.now().plusSeconds(3));
         });
         try (MillraceClient client = builder().credentials(tokens).build()) {
-            assertNothingIsLostOrDuplicated(
-                    client, () -> Instant.now().plusMillis(3200));
+            assertNothingIsLostOrDuplicated(client, () -> Instant.now().plusMillis(3200));
         }
         assertThat(threads).isNotEmpty().allMatch(thread -> thread.matches("millrace-client-\\d+"));
     }

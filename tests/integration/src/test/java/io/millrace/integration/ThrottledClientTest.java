@@ -36,9 +36,8 @@ class ThrottledClientTest {
     @Test
     void producerAndConsumerGetEverythingThroughInOrderAndSeeTheThrottleTime() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start();
-                MillraceClient client = MillraceClient.builder()
-                        .bootstrap(cluster.bootstrap())
-                        .build()) {
+                MillraceClient client =
+                        MillraceClient.builder().bootstrap(cluster.bootstrap()).build()) {
             client.security().alterQuota(Principal.ANONYMOUS, QUOTA);
 
             // A stalled machine can stay below the quota for one round.

@@ -66,9 +66,9 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     private record Retry(PartitionKey partition) implements Command {}
 
     /** The end of the wait for a former leader's response, and the key of its timer. */
-private record ResponseOverdue(long attemptId) implements Command {}
+    private record ResponseOverdue(long attemptId) implements Command {}
 
-private enum DeadlineReached implements Command {
+    private enum DeadlineReached implements Command {
         INSTANCE
     }
 
@@ -186,7 +186,7 @@ private enum DeadlineReached implements Command {
                 .onMessage(Changed.class, this::onChanged)
                 .onMessage(Retry.class, this::onRetry)
                 .onMessage(ResponseOverdue.class, this::onResponseOverdue)
-.onMessage(Cancel.class, this::onCancel)
+                .onMessage(Cancel.class, this::onCancel)
                 .onMessageEquals(DeadlineReached.INSTANCE, this::onDeadlineReached)
                 .build();
     }
@@ -349,12 +349,12 @@ private enum DeadlineReached implements Command {
         for (Pending request : List.copyOf(partitionQueue.requests.values())) {
             if (request.sentTo != null && (message.messagesLost() || !request.sentTo.equals(leader))) {
                 if (request.isRetriable()) {
-backToWaiting(partitionQueue, request);
-} else if (message.messagesLost()) {
-fail(request, outcomeUnknown(request.call.target(), "the leader was lost"));
-} else {
-awaitFormerLeader(request);
-}
+                    backToWaiting(partitionQueue, request);
+                } else if (message.messagesLost()) {
+                    fail(request, outcomeUnknown(request.call.target(), "the leader was lost"));
+                } else {
+                    awaitFormerLeader(request);
+                }
             }
             if (request.sentTo == null && lacksRequiredLeader(request.call)) {
                 fail(request, noLeader(request.call));
@@ -365,27 +365,27 @@ awaitFormerLeader(request);
     }
 
     /**
- * Waits briefly for the former leader's response, and then fails the write with an unknown outcome. After a leadership
- * transfer, the former leader responds to every write, but the router can learn of the new leader first. Failing the
- * write at that moment would make routine leader balancing visible to clients that cannot retry.
- */
-private void awaitFormerLeader(Pending request) {
-ResponseOverdue overdue = new ResponseOverdue(request.attemptId);
-if (!timers.isTimerActive(overdue)) {
-timers.startSingleTimer(overdue, Backoff.ELECTION.delay());
-}
-}
+     * Waits briefly for the former leader's response, and then fails the write with an unknown outcome. After a leadership
+     * transfer, the former leader responds to every write, but the router can learn of the new leader first. Failing the
+     * write at that moment would make routine leader balancing visible to clients that cannot retry.
+     */
+    private void awaitFormerLeader(Pending request) {
+        ResponseOverdue overdue = new ResponseOverdue(request.attemptId);
+        if (!timers.isTimerActive(overdue)) {
+            timers.startSingleTimer(overdue, Backoff.ELECTION.delay());
+        }
+    }
 
-private Behavior<Command> onResponseOverdue(ResponseOverdue message) {
-Pending request = pending.get(message.attemptId());
-if (request != null) {
-fail(request, outcomeUnknown(request.call.target(), "the leader was lost"));
-sendWaiting(request.call.target().key());
-}
-return this;
-}
+    private Behavior<Command> onResponseOverdue(ResponseOverdue message) {
+        Pending request = pending.get(message.attemptId());
+        if (request != null) {
+            fail(request, outcomeUnknown(request.call.target(), "the leader was lost"));
+            sendWaiting(request.call.target().key());
+        }
+        return this;
+    }
 
-private Behavior<Command> onRetry(Retry message) {
+    private Behavior<Command> onRetry(Retry message) {
         sendWaiting(message.partition());
         return this;
     }
@@ -474,7 +474,7 @@ private Behavior<Command> onRetry(Retry message) {
                     }
                 } else if (!request.sentTo.equals(leader)) {
                     scheduleRetry(key);
-return; // the old leader may still reject it, and it must then be resent first
+                    return; // the old leader may still reject it, and it must then be resent first
                 }
             }
             partitionQueue.leader = leader;

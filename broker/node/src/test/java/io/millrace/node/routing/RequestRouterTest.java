@@ -202,43 +202,43 @@ class RequestRouterTest {
     }
 
     @Test
-void writeSurvivesATransferWhoseNewsOvertakesTheResponse() {
-lead(1, 1, first);
-produce(1);
-PartitionCommand.Produce sent = first.expectMessageClass(PartitionCommand.Produce.class);
+    void writeSurvivesATransferWhoseNewsOvertakesTheResponse() {
+        lead(1, 1, first);
+        produce(1);
+        PartitionCommand.Produce sent = first.expectMessageClass(PartitionCommand.Produce.class);
 
-lead(2, 2, second);
-produce(2);
-sent.replyTo().tell(new PartitionReply.NotLeader(sent.requestId(), OptionalInt.empty()));
+        lead(2, 2, second);
+        produce(2);
+        sent.replyTo().tell(new PartitionReply.NotLeader(sent.requestId(), OptionalInt.empty()));
 
-assertThat(sizesSentTo(second, 2)).containsExactly(1, 2);
-}
+        assertThat(sizesSentTo(second, 2)).containsExactly(1, 2);
+    }
 
-@Test
-void writeBehindTheLastResponseOfAFormerLeaderIsSent() {
-lead(1, 1, first);
-PartitionCall earlier = produce(1);
-PartitionCommand.Produce sent = first.expectMessageClass(PartitionCommand.Produce.class);
+    @Test
+    void writeBehindTheLastResponseOfAFormerLeaderIsSent() {
+        lead(1, 1, first);
+        PartitionCall earlier = produce(1);
+        PartitionCommand.Produce sent = first.expectMessageClass(PartitionCommand.Produce.class);
 
-lead(2, 2, second);
-produce(2);
-sent.replyTo().tell(new PartitionReply.DiskFull(sent.requestId()));
-advance(Backoff.PROPAGATION.delayMillis());
+        lead(2, 2, second);
+        produce(2);
+        sent.replyTo().tell(new PartitionReply.DiskFull(sent.requestId()));
+        advance(Backoff.PROPAGATION.delayMillis());
 
-assertThat(awaitError(earlier)).isInstanceOf(PartitionError.DiskFull.class);
-assertThat(sizesSentTo(second, 1)).containsExactly(2);
-}
+        assertThat(awaitError(earlier)).isInstanceOf(PartitionError.DiskFull.class);
+        assertThat(sizesSentTo(second, 1)).containsExactly(2);
+    }
 
-@Test
-void produceFailsWithUnknownOutcomeWhenLeaderIsReplaced() {
+    @Test
+    void produceFailsWithUnknownOutcomeWhenLeaderIsReplaced() {
         lead(1, 1, first);
         PartitionCall call = produce(1);
         first.expectMessageClass(PartitionCommand.Produce.class);
 
         lead(2, 2, second);
-advance(Backoff.ELECTION.delayMillis());
+        advance(Backoff.ELECTION.delayMillis());
 
-assertThat(awaitError(call)).isInstanceOf(RequestError.OutcomeUnknown.class);
+        assertThat(awaitError(call)).isInstanceOf(RequestError.OutcomeUnknown.class);
         second.expectNoMessage(Duration.ZERO);
     }
 
@@ -250,9 +250,9 @@ assertThat(awaitError(call)).isInstanceOf(RequestError.OutcomeUnknown.class);
 
         view.leaders().put(TARGET.key(), new Leader(1, OptionalInt.empty(), null));
         changes.tell(new LeaderChanged(TARGET.key(), false));
-advance(Backoff.ELECTION.delayMillis());
+        advance(Backoff.ELECTION.delayMillis());
 
-assertThat(awaitError(call)).isInstanceOf(RequestError.OutcomeUnknown.class);
+        assertThat(awaitError(call)).isInstanceOf(RequestError.OutcomeUnknown.class);
     }
 
     @Test

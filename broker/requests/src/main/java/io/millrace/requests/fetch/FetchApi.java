@@ -133,16 +133,23 @@ public final class FetchApi {
 
     /** Starts a sequence of reads whose responses are charged to an account that the listener has opened. */
     public ReadContext open(RequestContext caller, ResponseMemoryPool.Account account) {
-return open(caller, account, false);
-}
+        return open(caller, account, false);
+    }
 
-/**
- * Starts a sequence of reads with such an account.
- *
- * @param zeroCopy whether batches may stay in files until they are sent; see {@link OutboundResponse#files}
- */
-public ReadContext open(RequestContext caller, ResponseMemoryPool.Account account, boolean zeroCopy) {
-return new ReadContext(caller, gateway.as(access.owner(caller), caller.listener()), ends, localLeaders, quota, account, zeroCopy,
+    /**
+     * Starts a sequence of reads with such an account.
+     *
+     * @param zeroCopy whether batches may stay in files until they are sent; see {@link OutboundResponse#files}
+     */
+    public ReadContext open(RequestContext caller, ResponseMemoryPool.Account account, boolean zeroCopy) {
+        return new ReadContext(
+                caller,
+                gateway.as(access.owner(caller), caller.listener()),
+                ends,
+                localLeaders,
+                quota,
+                account,
+                zeroCopy,
                 executor);
     }
 

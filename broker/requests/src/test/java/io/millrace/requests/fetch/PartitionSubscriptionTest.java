@@ -176,7 +176,9 @@ class PartitionSubscriptionTest {
                 .setReadFrom(ReadFrom.ANY_REPLICA)
                 .setFormat(FetchRequest.Format.RECORD_BATCHES);
         List.of(partitions).forEach(request::addPartitions);
-        return fetchApi.subscribe(request.build(), fetchApi.open(RequestContext.anonymous(ConnectionId.UNKNOWN), memory.open("test")))
+        return fetchApi.subscribe(
+                        request.build(),
+                        fetchApi.open(RequestContext.anonymous(ConnectionId.UNKNOWN), memory.open("test")))
                 .runWith(TestSink.create(KIT.system().classicSystem()), KIT.system());
     }
 
@@ -226,7 +228,8 @@ class PartitionSubscriptionTest {
                 .addPartitions(partition(0))
                 .setFilter(filter)
                 .build();
-        return fetchApi.subscribe(request, fetchApi.open(RequestContext.anonymous(ConnectionId.UNKNOWN), memory.open("test")))
+        return fetchApi.subscribe(
+                        request, fetchApi.open(RequestContext.anonymous(ConnectionId.UNKNOWN), memory.open("test")))
                 .filterNot(response -> response.getFetched().hasError() && !response.getEnded())
                 .take(2)
                 .runWith(Sink.seq(), KIT.system())

@@ -362,9 +362,9 @@ public final class EventBus implements AutoCloseable {
                 }
             });
         }
-open.forEach(consumer -> consumer.close(deadline.remaining()));
-publishingClosed = true;
-((DefaultProducer) producer).close(deadline); // Last, because handlers may publish.
+        open.forEach(consumer -> consumer.close(deadline.remaining()));
+        publishingClosed = true;
+        ((DefaultProducer) producer).close(deadline); // Last, because handlers may publish.
     }
 
     private void countWrite(boolean written) {

@@ -46,7 +46,7 @@ import picocli.CommandLine.Parameters;
         footer = {
             "",
             "Systems: millrace (the Java client), millrace-unflushed (flush.policy=os),"
-+ " millrace-generated (a generated Akka gRPC client),"
+                    + " millrace-generated (a generated Akka gRPC client),"
                     + " millrace-kafka (Kafka's client), millrace-secure (TLS, password, ACLs),"
                     + " millrace-baseline and millrace-baseline-kafka (the brokers of --baseline; only if named),"
                     + " kafka (default flush), kafka-flushed (flush.messages=1), nats (if nats-server is installed),"
@@ -398,7 +398,8 @@ public final class BenchMain implements Callable<Integer> {
                             "%s, run %d of %d, %-18s %s; compiler %.1f%%",
                             scenario, run, runs, system, summary(scenario, result), done.compilerPercent());
                 }
-                // Servers are slower after a pause. With a rotation, the same one of their clients would always run then.
+                // Servers are slower after a pause. With a rotation, the same one of their clients would always run
+                // then.
                 Collections.reverse(order);
             }
         }

@@ -1,15 +1,9 @@
 package io.millrace.benchmarks.cluster;
 
-import java.util.ArrayList;
-import java.util.concurrent.CompletableFuture;
-import java.util.function.IntConsumer;
-import java.util.List;
-import io.millrace.cli.load.LoadGenerator;
-import java.util.Queue;
-import java.util.concurrent.TimeUnit;
 import akka.actor.ActorSystem;
 import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
+import io.millrace.cli.load.LoadGenerator;
 import io.millrace.grpc.MillraceGrpc;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
@@ -17,9 +11,15 @@ import io.millrace.protocol.v1.MessageServiceClient;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.Record;
 import io.millrace.protocol.v1.Records;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.function.IntConsumer;
 
 /**
  * The client that Akka gRPC generates, used as in docs/guides/akka-grpc.md. It sends and fetches plain records with
@@ -58,7 +58,8 @@ final class GeneratedLoadClient extends MillraceLoadClient {
             if (call != null) {
                 FetchResponse response = call.get();
                 fetch(topic, response.getPartition(), response.getNextOffset(), completed);
-                response.getRecordsList().forEach(record -> handler.accept(record.getValue().size()));
+                response.getRecordsList()
+                        .forEach(record -> handler.accept(record.getValue().size()));
             }
         });
     }
@@ -110,7 +111,11 @@ final class GeneratedLoadClient extends MillraceLoadClient {
 
         private void produce() {
             List<LoadGenerator.Acknowledgement> sent = List.copyOf(waiting);
-            ProduceRequest request = ProduceRequest.newBuilder().setTopic(topic).setPartition(partition).setRecords(records).build();
+            ProduceRequest request = ProduceRequest.newBuilder()
+                    .setTopic(topic)
+                    .setPartition(partition)
+                    .setRecords(records)
+                    .build();
             waiting.clear();
             records.clear();
             partition = (partition + 1) % partitions;

@@ -114,9 +114,9 @@ enum Scenario {
 
         /** Returns whether the system supports this scenario. JetStream has neither partitions nor consumer groups. */
         boolean supports(SystemUnderTest system) {
-if (system == SystemUnderTest.MILLRACE_GENERATED) {
-return work == Workload.WRITES || (work == Workload.READS && this != REBALANCE);
-}
+            if (system == SystemUnderTest.MILLRACE_GENERATED) {
+                return work == Workload.WRITES || (work == Workload.READS && this != REBALANCE);
+            }
             if (this == QUEUES) {
                 // These two differ only in a setting of the topic, which does not apply to acknowledgements.
                 return system != SystemUnderTest.KAFKA_FLUSHED && system != SystemUnderTest.MILLRACE_UNFLUSHED;

@@ -10,8 +10,11 @@ public enum SystemUnderTest {
             "millrace-unflushed",
             ClusterKind.MILLRACE,
             "the same with flush.policy=os: flushing is left to the operating system"),
-    MILLRACE_GENERATED("millrace-generated", ClusterKind.MILLRACE, "the same brokers and fsync as millrace, with a generated Akka gRPC client and plain records"),
-MILLRACE_KAFKA(
+    MILLRACE_GENERATED(
+            "millrace-generated",
+            ClusterKind.MILLRACE,
+            "the same brokers and fsync as millrace, with a generated Akka gRPC client and plain records"),
+    MILLRACE_KAFKA(
             "millrace-kafka",
             ClusterKind.MILLRACE,
             "the same brokers and fsync as millrace, with the client and settings of kafka"),

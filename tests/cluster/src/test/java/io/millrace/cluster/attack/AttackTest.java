@@ -410,8 +410,10 @@ class AttackTest {
     void lengthPrefixesWithoutABodyTakeNoMemory() throws IOException {
         for (int i = 0; i < 78; i++) {
             assertThat(attacker.client(VICTIM).writeLength(2_000_000)).isTrue();
-GrpcConnection grpc = attacker.grpc(VICTIM);
-grpc.send(grpc.start(GET_METADATA), ByteBuffer.allocate(5).putInt(1, 2_000_000).array());
+            GrpcConnection grpc = attacker.grpc(VICTIM);
+            grpc.send(
+                    grpc.start(GET_METADATA),
+                    ByteBuffer.allocate(5).putInt(1, 2_000_000).array());
         }
 
         cluster.assertProducersAreServed();

@@ -66,9 +66,9 @@ final class AttackedCluster implements AutoCloseable {
 
     void start() throws IOException {
         startBrokers();
-            MillraceClient client = newClient();
-            clients.add(client);
-            producers.add(client.newProducer());
+        MillraceClient client = newClient();
+        clients.add(client);
+        producers.add(client.newProducer());
         admin().createTopic(LOCAL, 2, 1);
         admin().createTopic(REPLICATED, 1, 2);
         admin().createTopic(EMPTY, 1, 2);
@@ -113,10 +113,10 @@ final class AttackedCluster implements AutoCloseable {
 
     /** Writes a record to every partition, on new connections. */
     void assertNewClientsAreServed() {
-            try (MillraceClient client = newClient();
-                    Producer producer = client.newProducer()) {
-                produceToAllPartitions(producer);
-            }
+        try (MillraceClient client = newClient();
+                Producer producer = client.newProducer()) {
+            produceToAllPartitions(producer);
+        }
     }
 
     /** The value is too large for one socket read, so that the broker needs receive memory for it. */

@@ -88,7 +88,10 @@ final class AliasingSerializer<T extends Message> implements ProtobufSerializer<
     @Override
     public T deserialize(ByteString bytes) {
         // Without its header, a message is a list of one piece. Akka would copy a list even then.
-ByteString whole = bytes instanceof ByteString.ByteStrings list && list.bytestrings().size() == 1 ? list.bytestrings().head() : bytes;
-return RequestParser.parse(prototype, ByteBuffer.wrap(whole.toArrayUnsafe()));
+        ByteString whole = bytes instanceof ByteString.ByteStrings list
+                        && list.bytestrings().size() == 1
+                ? list.bytestrings().head()
+                : bytes;
+        return RequestParser.parse(prototype, ByteBuffer.wrap(whole.toArrayUnsafe()));
     }
 }

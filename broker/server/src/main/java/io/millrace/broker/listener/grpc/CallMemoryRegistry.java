@@ -1,9 +1,9 @@
 package io.millrace.broker.listener.grpc;
 
-import io.millrace.broker.listener.grpc.transport.FileResponses;
 import akka.grpc.javadsl.Metadata;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.headers.RawHeader;
+import io.millrace.broker.listener.grpc.transport.FileResponses;
 import io.millrace.common.net.ReceiveMemoryPool;
 import io.millrace.requests.memory.ResponseBacklog;
 import io.millrace.requests.memory.ResponseMemoryPool;
@@ -33,7 +33,8 @@ final class CallMemoryRegistry {
     HttpRequest open(
             HttpRequest request,
             RequestContext caller,
-            ReceiveMemoryPool.Account receiveMemory, FileResponses files,
+            ReceiveMemoryPool.Account receiveMemory,
+            FileResponses files,
             CompletionStage<Void> callEnded) {
         String call = Long.toString(lastCallId.incrementAndGet());
         ResponseMemoryPool.Account account = memory.open(caller);
@@ -60,11 +61,11 @@ final class CallMemoryRegistry {
     }
 
     /** Returns the responses of a call that are sent from files, and throws like {@link #accountOf}. */
-FileResponses filesOf(Metadata metadata) {
-return entryOf(metadata).files();
-}
+    FileResponses filesOf(Metadata metadata) {
+        return entryOf(metadata).files();
+    }
 
-private Entry entryOf(Metadata metadata) {
+    private Entry entryOf(Metadata metadata) {
         return metadata.getText(HEADER)
                 .map(accounts::get)
                 .orElseThrow(() -> new CancellationException("The call has ended"));

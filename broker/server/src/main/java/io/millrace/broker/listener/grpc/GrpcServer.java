@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.grpc;
 
-import io.millrace.broker.listener.grpc.transport.FileResponses;
 import akka.actor.typed.ActorSystem;
 import akka.grpc.ServiceDescription;
 import akka.http.javadsl.model.HttpRequest;
@@ -9,6 +8,7 @@ import akka.japi.function.Function;
 import akka.stream.SystemMaterializer;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
+import io.millrace.broker.listener.grpc.transport.FileResponses;
 import io.millrace.broker.listener.grpc.transport.GrpcMethod;
 import io.millrace.broker.listener.grpc.transport.GrpcTransport;
 import io.millrace.broker.listener.net.ClientConnection;
@@ -257,11 +257,11 @@ public final class GrpcServer implements ClientProtocol {
             HttpRequest identified =
                     CallContexts.attach(request, withClientId(request, withRoleVersion(request, caller)), callEnded);
             if (!carriesRecords) {
-return handler.apply(identified);
-}
-FileResponses files = new FileResponses();
-return handler.apply(accounts.open(identified, caller, memory, files, callEnded))
-.thenApply(response -> response.addAttribute(FileResponses.KEY, files));
+                return handler.apply(identified);
+            }
+            FileResponses files = new FileResponses();
+            return handler.apply(accounts.open(identified, caller, memory, files, callEnded))
+                    .thenApply(response -> response.addAttribute(FileResponses.KEY, files));
         });
     }
 

@@ -1,12 +1,12 @@
 package io.millrace.broker.listener.grpc;
 
-import io.millrace.broker.listener.grpc.transport.FileResponses;
-import akka.japi.Pair;
 import akka.NotUsed;
 import akka.grpc.javadsl.Metadata;
+import akka.japi.Pair;
 import akka.stream.KillSwitches;
 import akka.stream.SharedKillSwitch;
 import akka.stream.javadsl.Source;
+import io.millrace.broker.listener.grpc.transport.FileResponses;
 import io.millrace.node.error.ClusterError;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
@@ -101,14 +101,16 @@ final class MessageGrpcService implements MessageServicePowerApi {
     @Override
     public Source<FetchStreamResponse, NotUsed> fetchStream(
             Source<FetchStreamRequest, NotUsed> requests, Metadata metadata) {
-        ReadContext context = fetchApi.open(CallContexts.of(metadata), accounts.accountOf(metadata), /* zeroCopy= */ true);
-ResponseBacklog backlog = accounts.backlogOf(metadata);
-FileResponses files = accounts.filesOf(metadata);
-return requests.mapAsyncUnordered(inFlightRequestsMax, request -> {
-long offset = request.getRequest().getOffset();
-return fetchApi.fetchOne(request, context).thenApply(response -> Pair.create(backlog.track(response), offset));
-})
-.map(fetched -> FetchResponseEncoder.announce(fetched.first(), fetched.second(), files))
+        ReadContext context =
+                fetchApi.open(CallContexts.of(metadata), accounts.accountOf(metadata), /* zeroCopy= */ true);
+        ResponseBacklog backlog = accounts.backlogOf(metadata);
+        FileResponses files = accounts.filesOf(metadata);
+        return requests.mapAsyncUnordered(inFlightRequestsMax, request -> {
+                    long offset = request.getRequest().getOffset();
+                    return fetchApi.fetchOne(request, context)
+                            .thenApply(response -> Pair.create(backlog.track(response), offset));
+                })
+                .map(fetched -> FetchResponseEncoder.announce(fetched.first(), fetched.second(), files))
                 .via(new OutboundResponse.SendStage<>())
                 .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, context::close))
                 .via(stoppingReads.flow());

@@ -92,10 +92,8 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
         this.service = service;
         this.authenticator = new KafkaAuthenticator(service.authenticator(), service.errors(), connection, this::admit);
         this.memory = connection.receiveMemory().open(connection::memoryHolder, this::onEvicted);
-        this.decoder = new BoundedFrameDecoder(
-                connection.receiveMemory(),
-                connection.receiveTimeout(),
-                this::frameBytesMax);
+        this.decoder =
+                new BoundedFrameDecoder(connection.receiveMemory(), connection.receiveTimeout(), this::frameBytesMax);
         decoder.chargeTo(connection::memoryHolder);
         this.responses = new FrameWriter(channel, connection, this::onResponsesWritten);
         this.batches = new BatchWindow(this::shrinkReceiveBuffer);

@@ -328,9 +328,7 @@ final class KafkaDispatcher {
             release();
         };
         slot.complete(
-                response == null
-                        ? ResponseFrame.omitted(onRelease)
-                        : ResponseFrame.of(response.parts(), onRelease));
+                response == null ? ResponseFrame.omitted(onRelease) : ResponseFrame.of(response.parts(), onRelease));
     }
 
     /** Returns false if the connection is closed or was evicted. */

@@ -105,7 +105,7 @@ public final class FrameWriter {
         }
     }
 
-    private void writeChunk()  {
+    private void writeChunk() {
         ByteBuf chunk = channel.alloc().ioBuffer(nextChunkBytes());
         try {
             fill(chunk);
@@ -128,7 +128,7 @@ public final class FrameWriter {
                 Math.min(connection.receiveMemory().isScarce() ? SMALL_CHUNK_BYTES : CHUNK_BYTES_MAX, uncopiedBytes);
     }
 
-    private void fill(ByteBuf chunk)  {
+    private void fill(ByteBuf chunk) {
         responsesInChunk = 0;
         for (ResponseFrame response : queue) {
             response.copyTo(chunk);
@@ -163,10 +163,9 @@ public final class FrameWriter {
 
     private void startStallTimer() {
         long timeoutMillis = connection.receiveTimeout().toMillis();
-        Runnable check = () -> 
-                connection.close(
-                        CloseCause.SEND_TIMEOUT,
-                        "it has not read its responses for " + timeoutMillis + " ms (millrace.client.receive-timeout)");
+        Runnable check = () -> connection.close(
+                CloseCause.SEND_TIMEOUT,
+                "it has not read its responses for " + timeoutMillis + " ms (millrace.client.receive-timeout)");
         stallTimer = channel.eventLoop()
                 .schedule(PeriodicTask.closing(channel, check), timeoutMillis, TimeUnit.MILLISECONDS);
     }

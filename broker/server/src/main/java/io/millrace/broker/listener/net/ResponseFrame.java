@@ -12,7 +12,7 @@ public final class ResponseFrame {
     private final Runnable onRelease;
     private int remainingBytes;
 
-    private ResponseFrame(Queue<ByteBuffer> parts,  Runnable onRelease) {
+    private ResponseFrame(Queue<ByteBuffer> parts, Runnable onRelease) {
         this.parts = parts;
         this.onRelease = onRelease;
         for (ByteBuffer part : parts) {
@@ -25,7 +25,7 @@ public final class ResponseFrame {
      *
      * @param onRelease runs when the frame has been written or is discarded
      */
-    public static ResponseFrame of(List<ByteBuffer> message,  Runnable onRelease) {
+    public static ResponseFrame of(List<ByteBuffer> message, Runnable onRelease) {
         int length = 0;
         for (ByteBuffer part : message) {
             length = Math.addExact(length, part.remaining());
@@ -47,7 +47,7 @@ public final class ResponseFrame {
     }
 
     /** Copies as many of the remaining bytes as the buffer has space for. */
-    void copyTo(ByteBuf target)  {
+    void copyTo(ByteBuf target) {
         for (ByteBuffer part = parts.peek(); part != null && target.isWritable(); part = parts.peek()) {
             int bytes = Math.min(part.remaining(), target.writableBytes());
             if (part.hasArray()) {

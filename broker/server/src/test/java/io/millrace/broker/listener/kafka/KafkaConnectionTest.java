@@ -324,23 +324,23 @@ class KafkaConnectionTest {
         assertThat(records.buffer()).isEqualTo(ByteBuffer.wrap(hex("010203")));
     }
 
-@Test
-void slowClientGetsItsResponseAndTheMemoryIsReleasedWhenItIsWritten() {
-client.socketFull = true;
-send(encode(new FetchRequestData(), 12, 1));
-server.calls.get(0).response().complete(fetched(List.of(ByteBuffer.allocate(200_000))));
-server.run(client);
-assertThat(server.registry.receiveMemory().bytes()).isBetween(100_000L, 200_000L);
+    @Test
+    void slowClientGetsItsResponseAndTheMemoryIsReleasedWhenItIsWritten() {
+        client.socketFull = true;
+        send(encode(new FetchRequestData(), 12, 1));
+        server.calls.get(0).response().complete(fetched(List.of(ByteBuffer.allocate(200_000))));
+        server.run(client);
+        assertThat(server.registry.receiveMemory().bytes()).isBetween(100_000L, 200_000L);
 
-client.socketFull = false;
-client.flushOutbound();
-server.run(client);
+        client.socketFull = false;
+        client.flushOutbound();
+        server.run(client);
 
-assertThat(client.receiveFrame().length).isGreaterThan(200_000);
-assertThat(server.registry.receiveMemory().bytes()).isZero();
-client.elapse(RECEIVE_TIMEOUT);
-assertThat(client.isOpen()).isTrue();
-}
+        assertThat(client.receiveFrame().length).isGreaterThan(200_000);
+        assertThat(server.registry.receiveMemory().bytes()).isZero();
+        client.elapse(RECEIVE_TIMEOUT);
+        assertThat(client.isOpen()).isTrue();
+    }
 
     @Test
     void clientThatNeverReadsIsPausedAndThenDisconnected() {

@@ -1,7 +1,5 @@
 package io.millrace.client.internal.network;
 
-import io.grpc.netty.shaded.io.netty.util.concurrent.DefaultThreadFactory;
-import java.util.concurrent.TimeUnit;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
@@ -12,7 +10,9 @@ import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioSocketChannel;
 import io.grpc.netty.shaded.io.netty.handler.codec.ByteToMessageDecoder;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2ConnectionHandler;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Settings;
+import io.grpc.netty.shaded.io.netty.util.concurrent.DefaultThreadFactory;
 import java.net.InetSocketAddress;
+import java.util.concurrent.TimeUnit;
 
 /**
  * The sockets and I/O threads of one client, with HTTP/2 settings for large messages. gRPC's defaults suit small ones,
@@ -37,11 +37,14 @@ public final class ClientSockets implements AutoCloseable {
 
     @SuppressWarnings("deprecation") // An application may bring an older gRPC, which lacks the replacement.
     private final EventLoopGroup threads = new io.grpc.netty.shaded.io.netty.channel.nio.NioEventLoopGroup(
-            Math.min(THREADS_MAX, Runtime.getRuntime().availableProcessors()), new DefaultThreadFactory("millrace-client-io", true));
+            Math.min(THREADS_MAX, Runtime.getRuntime().availableProcessors()),
+            new DefaultThreadFactory("millrace-client-io", true));
 
     /** Makes a gRPC channel use these sockets. */
     public NettyChannelBuilder applyTo(NettyChannelBuilder channel) {
-        return channel.eventLoopGroup(threads).channelFactory(ClientSockets::newSocket, InetSocketAddress.class).flowControlWindow(WINDOW_BYTES);
+        return channel.eventLoopGroup(threads)
+                .channelFactory(ClientSockets::newSocket, InetSocketAddress.class)
+                .flowControlWindow(WINDOW_BYTES);
     }
 
     private static Channel newSocket() {
@@ -68,7 +71,8 @@ public final class ClientSockets implements AutoCloseable {
             }
             Http2ConnectionHandler codec = (Http2ConnectionHandler) http2.handler();
             codec.setCumulator(ByteToMessageDecoder.COMPOSITE_CUMULATOR); // joins the reads of a frame without copying
-            var unused = codec.encoder().writeSettings(http2, new Http2Settings().maxFrameSize(FRAME_BYTES_MAX), http2.newPromise());
+            var unused = codec.encoder()
+                    .writeSettings(http2, new Http2Settings().maxFrameSize(FRAME_BYTES_MAX), http2.newPromise());
             http2.flush();
             context.pipeline().remove(this);
         }

@@ -389,12 +389,7 @@ public final class ConnectionPool implements AutoCloseable {
                 Duration timeout) {
             RequestStream<ReqT, RespT, OutT, InT> current = stream;
             if (current == null || current.hasEnded()) {
-                current = new RequestStream<>(
-                        kind,
-                        channel,
-                        address,
-                        executor,
-                        onReachability);
+                current = new RequestStream<>(kind, channel, address, executor, onReachability);
                 stream = current;
             }
             return current.send(request, timeout);

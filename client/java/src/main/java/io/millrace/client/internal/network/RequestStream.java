@@ -1,13 +1,13 @@
 package io.millrace.client.internal.network;
 
-import io.grpc.stub.ClientCalls;
-import io.grpc.Context;
-import io.grpc.ClientCall;
-import io.grpc.Channel;
-import io.grpc.CallOptions;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.Context;
 import io.grpc.MethodDescriptor;
+import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
@@ -187,7 +187,8 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
      * Creates a call outside the current gRPC context. The first request may come from a gRPC service of the
      * application, whose deadline or end would otherwise cancel the stream for all other requests.
      */
-    private static <OutT, InT> ClientCall<OutT, InT> newCall(Channel channel, MethodDescriptor<OutT, InT> method, SentTracer tracer) {
+    private static <OutT, InT> ClientCall<OutT, InT> newCall(
+            Channel channel, MethodDescriptor<OutT, InT> method, SentTracer tracer) {
         CallOptions options = CallOptions.DEFAULT
                 .withExecutor(Runnable::run) // responses are only dispatched, which is safe on the I/O thread
                 .withStreamTracerFactory(tracer);

@@ -1,21 +1,19 @@
 package io.millrace.client.internal.network;
 
-import java.util.function.Consumer;
-import io.grpc.Attributes;
-import io.grpc.ClientStreamTracer;
-import io.grpc.Context;
-import io.grpc.MethodDescriptor;
-import io.grpc.Metadata;
-import io.grpc.CallOptions;
-import io.grpc.ClientCall;
-import io.grpc.Channel;
-import org.junit.jupiter.params.ParameterizedTest;
 import static io.millrace.client.ClientFixture.failureOf;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
+import io.grpc.Attributes;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ClientStreamTracer;
+import io.grpc.Context;
 import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
 import io.grpc.Server;
 import io.grpc.Status;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
@@ -50,10 +48,12 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests a request stream against a scripted server. */
@@ -76,7 +76,7 @@ class RequestStreamTest {
                 .addService(new ScriptedService())
                 .build()
                 .start();
-        HostPort address = new HostPort("127.0.0.1",  server.getPort());
+        HostPort address = new HostPort("127.0.0.1", server.getPort());
         channel = NettyChannelBuilder.forAddress(address.host(), address.port())
                 .usePlaintext()
                 .build();
@@ -84,12 +84,7 @@ class RequestStreamTest {
     }
 
     private RequestStream<ProduceRequest, ProduceResponse, ?, ?> produceStream(ManagedChannel to, HostPort address) {
-        return new RequestStream<>(
-                RequestStream.Kind.PRODUCE,
-                to,
-                address,
-                threads,
-                reached::add);
+        return new RequestStream<>(RequestStream.Kind.PRODUCE, to, address, threads, reached::add);
     }
 
     @AfterEach
@@ -286,82 +281,90 @@ class RequestStreamTest {
         assertThat(refused.hasEnded()).isTrue();
     }
 
-@ParameterizedTest
-@ValueSource(booleans = {false, true})
-void timedOutRequestHasAKnownOutcomeOnlyIfItsCallWasCancelledBeforeConnecting(boolean connects) {
-ScriptedChannel broker = new ScriptedChannel();
-broker.connectsBeforeCancellation = connects;
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void timedOutRequestHasAKnownOutcomeOnlyIfItsCallWasCancelledBeforeConnecting(boolean connects) {
+        ScriptedChannel broker = new ScriptedChannel();
+        broker.connectsBeforeCancellation = connects;
 
-MillraceException failure = failureOf(broker.open(RequestStream.Kind.PRODUCE).send(request(1), Duration.ofMillis(1)));
+        MillraceException failure =
+                failureOf(broker.open(RequestStream.Kind.PRODUCE).send(request(1), Duration.ofMillis(1)));
 
-assertThat(cancelled.getCount()).isZero();
-assertThat(failure.errorCode()).isEqualTo(connects ? ErrorCode.NO_RESPONSE : ErrorCode.CONNECTION_FAILED);
-}
+        assertThat(cancelled.getCount()).isZero();
+        assertThat(failure.errorCode()).isEqualTo(connects ? ErrorCode.NO_RESPONSE : ErrorCode.CONNECTION_FAILED);
+    }
 
-@Test
-void streamOutlivesTheGrpcContextOfItsFirstRequest() throws Exception {
-responses.join(); // the stream of the setup has arrived
-try (Context.CancellableContext caller = Context.current().withCancellation()) {
-stream = caller.call(() -> produceStream(channel, new HostPort("127.0.0.1", server.getPort())));
-}
+    @Test
+    void streamOutlivesTheGrpcContextOfItsFirstRequest() throws Exception {
+        responses.join(); // the stream of the setup has arrived
+        try (Context.CancellableContext caller = Context.current().withCancellation()) {
+            stream = caller.call(() -> produceStream(channel, new HostPort("127.0.0.1", server.getPort())));
+        }
 
-CompletableFuture<ProduceResponse> result = send(1, LONG);
+        CompletableFuture<ProduceResponse> result = send(1, LONG);
 
-Await.until("the request arrives or fails", () -> !arrived.isEmpty() || result.isDone());
-assertThat(result).isNotDone();
-}
+        Await.until("the request arrives or fails", () -> !arrived.isEmpty() || result.isDone());
+        assertThat(result).isNotDone();
+    }
 
-/** A channel whose call never sends its requests, and gets its responses from the test. */
-private final class ScriptedChannel extends Channel {
-boolean connectsBeforeCancellation;
-private Consumer<MessageLite> receiver = response -> {};
+    /** A channel whose call never sends its requests, and gets its responses from the test. */
+    private final class ScriptedChannel extends Channel {
+        boolean connectsBeforeCancellation;
+        private Consumer<MessageLite> receiver = response -> {};
 
-<Q, S> RequestStream<Q, S, ?, ?> open(RequestStream.Kind<Q, S, ?, ?> kind) {
-return new RequestStream<>(kind, this, new HostPort("127.0.0.1", 1), threads, reached::add);
-}
+        <Q, S> RequestStream<Q, S, ?, ?> open(RequestStream.Kind<Q, S, ?, ?> kind) {
+            return new RequestStream<>(kind, this, new HostPort("127.0.0.1", 1), threads, reached::add);
+        }
 
-void respond(MessageLite response) {
-receiver.accept(response);
-}
+        void respond(MessageLite response) {
+            receiver.accept(response);
+        }
 
-@Override
-public String authority() {
-return "scripted";
-}
+        @Override
+        public String authority() {
+            return "scripted";
+        }
 
-@Override
-public <Q, S> ClientCall<Q, S> newCall(MethodDescriptor<Q, S> method, CallOptions options) {
-return new ClientCall<>() {
-@Override
-public void start(ClientCall.Listener<S> listener, Metadata headers) {
-receiver = response -> listener.onMessage(method.parseResponse(response.toByteString().newInput()));
-}
+        @Override
+        public <Q, S> ClientCall<Q, S> newCall(MethodDescriptor<Q, S> method, CallOptions options) {
+            return new ClientCall<>() {
+                @Override
+                public void start(ClientCall.Listener<S> listener, Metadata headers) {
+                    receiver = response -> listener.onMessage(
+                            method.parseResponse(response.toByteString().newInput()));
+                }
 
-@Override
-public void cancel(String message, Throwable cause) {
-if (connectsBeforeCancellation) {
-options.getStreamTracerFactories().get(0).newClientStreamTracer(ClientStreamTracer.StreamInfo.newBuilder().build(), new Metadata()).streamCreated(Attributes.EMPTY, new Metadata());
-}
-cancelled.countDown();
-}
+                @Override
+                public void cancel(String message, Throwable cause) {
+                    if (connectsBeforeCancellation) {
+                        options.getStreamTracerFactories()
+                                .get(0)
+                                .newClientStreamTracer(
+                                        ClientStreamTracer.StreamInfo.newBuilder()
+                                                .build(),
+                                        new Metadata())
+                                .streamCreated(Attributes.EMPTY, new Metadata());
+                    }
+                    cancelled.countDown();
+                }
 
-@Override
-public void request(int messages) {}
+                @Override
+                public void request(int messages) {}
 
-@Override
-public void halfClose() {}
+                @Override
+                public void halfClose() {}
 
-@Override
-public void sendMessage(Q message) {}
-};
-}
-}
+                @Override
+                public void sendMessage(Q message) {}
+            };
+        }
+    }
 
     /** One partition may be stuck while the others are healthy. */
     @Test
     void timeoutFailsOnlyItsRequestIfALaterOneGotAResponse() {
         ScriptedChannel broker = new ScriptedChannel();
-        var produces = broker.open( RequestStream.Kind.PRODUCE);
+        var produces = broker.open(RequestStream.Kind.PRODUCE);
         CompletableFuture<ProduceResponse> stuck = produces.send(request(1), Duration.ofMillis(500));
         CompletableFuture<ProduceResponse> second = produces.send(request(2), LONG);
         CompletableFuture<ProduceResponse> third = produces.send(request(3), LONG);
@@ -384,7 +387,7 @@ public void sendMessage(Q message) {}
     @Test
     void fetchTimeoutIsExtendedWhileOtherResponsesArrive() {
         ScriptedChannel broker = new ScriptedChannel();
-        var fetches = broker.open( RequestStream.Kind.FETCH);
+        var fetches = broker.open(RequestStream.Kind.FETCH);
         CompletableFuture<FetchResponse> first = fetches.send(FetchRequest.getDefaultInstance(), LONG);
         broker.respond(fetched(1));
         assertThat(first).isCompleted();

@@ -1,9 +1,9 @@
 package io.millrace.broker.listener.grpc.transport;
 
 import io.millrace.raft.log.FileSlice;
+import io.netty.channel.DefaultMessageSizeEstimator;
 import io.netty.channel.FileRegion;
 import io.netty.channel.MessageSizeEstimator;
-import io.netty.channel.DefaultMessageSizeEstimator;
 import io.netty.util.AbstractReferenceCounted;
 import java.io.IOException;
 import java.nio.channels.WritableByteChannel;
@@ -14,23 +14,25 @@ import java.nio.channels.WritableByteChannel;
  */
 final class FileSliceRegion extends AbstractReferenceCounted implements FileRegion {
     /** Netty's own estimator counts a region as empty. A long response would then delay those of all other calls. */
-static final MessageSizeEstimator SIZE_ESTIMATOR = () -> message -> message instanceof FileSliceRegion region ? region.sizeBytes : DefaultMessageSizeEstimator.DEFAULT.newHandle().size(message);
+    static final MessageSizeEstimator SIZE_ESTIMATOR = () -> message -> message instanceof FileSliceRegion region
+            ? region.sizeBytes
+            : DefaultMessageSizeEstimator.DEFAULT.newHandle().size(message);
 
-private final FileSlice slice;
-private final int sizeBytes;
-private int sentBytes;
+    private final FileSlice slice;
+    private final int sizeBytes;
+    private int sentBytes;
 
-FileSliceRegion(FileSlice slice, int sizeBytes) {
-this.slice = slice;
-this.sizeBytes = sizeBytes;
-}
+    FileSliceRegion(FileSlice slice, int sizeBytes) {
+        this.slice = slice;
+        this.sizeBytes = sizeBytes;
+    }
 
-@Override
-public long transferTo(WritableByteChannel target, long position) throws IOException {
-int sent = slice.sendTo(target, sizeBytes - sentBytes);
-sentBytes += sent;
-return sent;
-}
+    @Override
+    public long transferTo(WritableByteChannel target, long position) throws IOException {
+        int sent = slice.sendTo(target, sizeBytes - sentBytes);
+        sentBytes += sent;
+        return sent;
+    }
 
     @Override
     public long position() {

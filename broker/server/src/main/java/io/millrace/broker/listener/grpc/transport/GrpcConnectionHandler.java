@@ -48,9 +48,10 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
     private static final int CHECKS_PER_RECEIVE_TIMEOUT = 8;
 
     /** Allows one system call to write 256 KiB. Output that has to wait is charged to the receive memory. */
-private static final WriteBufferWaterMark LARGE_WRITES = new WriteBufferWaterMark(WriteBufferWaterMark.DEFAULT.low(), 256 << 10);
+    private static final WriteBufferWaterMark LARGE_WRITES =
+            new WriteBufferWaterMark(WriteBufferWaterMark.DEFAULT.low(), 256 << 10);
 
-private final GrpcTransport transport;
+    private final GrpcTransport transport;
     private final ClientConnection client;
     private final ConnectionAuthenticator authenticator;
     private final ReceiveMemoryPool.Account account;
@@ -155,40 +156,42 @@ private final GrpcTransport transport;
             executeLater(() -> {
                 flushScheduled = false;
                 flush(context());
-if (waitingOutputBytes() > 0) {
-updateAccount();
-}
-}); } }
+                if (waitingOutputBytes() > 0) {
+                    updateAccount();
+                }
+            });
+        }
+    }
 
-/**
- * Lowers the high water mark to 64 KiB while receive memory is scarce. Otherwise the waiting output of slow consumers
- * would fill the pool, which would then evict their connections.
- */
-@Override
-public void flush(ChannelHandlerContext current) {
-// If the mark fell below the waiting bytes, the channel would accept nothing but still count as writable.
-// No event would then resume the responses when the socket has drained.
-if (waitingOutputBytes() == 0) {
-boolean isScarce = client.receiveMemory().isScarce();
-current.channel().config().setWriteBufferWaterMark(isScarce ? WriteBufferWaterMark.DEFAULT : LARGE_WRITES);
-}
-super.flush(current);
-}
+    /**
+     * Lowers the high water mark to 64 KiB while receive memory is scarce. Otherwise the waiting output of slow consumers
+     * would fill the pool, which would then evict their connections.
+     */
+    @Override
+    public void flush(ChannelHandlerContext current) {
+        // If the mark fell below the waiting bytes, the channel would accept nothing but still count as writable.
+        // No event would then resume the responses when the socket has drained.
+        if (waitingOutputBytes() == 0) {
+            boolean isScarce = client.receiveMemory().isScarce();
+            current.channel().config().setWriteBufferWaterMark(isScarce ? WriteBufferWaterMark.DEFAULT : LARGE_WRITES);
+        }
+        super.flush(current);
+    }
 
-/** Returns the bytes of frames that the socket has not accepted, apart from a small allowance. */
-private long waitingOutputBytes() {
-Channel channel = context().channel();
-if (!channel.isWritable()) {
-return channel.bytesBeforeWritable();
-}
-long waitingBytes = channel.config().getWriteBufferHighWaterMark() + 1 - channel.bytesBeforeUnwritable();
-return Math.max(0, waitingBytes - WriteBufferWaterMark.DEFAULT.high());
-}
+    /** Returns the bytes of frames that the socket has not accepted, apart from a small allowance. */
+    private long waitingOutputBytes() {
+        Channel channel = context().channel();
+        if (!channel.isWritable()) {
+            return channel.bytesBeforeWritable();
+        }
+        long waitingBytes = channel.config().getWriteBufferHighWaterMark() + 1 - channel.bytesBeforeUnwritable();
+        return Math.max(0, waitingBytes - WriteBufferWaterMark.DEFAULT.high());
+    }
 
     @Override
     public void handlerAdded(ChannelHandlerContext added) throws Exception {
         context = added;
-added.channel().config().setMessageSizeEstimator(FileSliceRegion.SIZE_ESTIMATOR);
+        added.channel().config().setMessageSizeEstimator(FileSliceRegion.SIZE_ESTIMATOR);
 
         admissions = new CallAdmissions(added.channel(), client.receiveMemory());
         super.handlerAdded(added);
@@ -252,9 +255,7 @@ added.channel().config().setMessageSizeEstimator(FileSliceRegion.SIZE_ESTIMATOR)
         if (!context().channel().isActive()) {
             return;
         }
-        long bytes = frames.unfinishedBytes()
-                + internalBuffer().capacity()
-                + waitingOutputBytes();
+        long bytes = frames.unfinishedBytes() + internalBuffer().capacity() + waitingOutputBytes();
         long change = bytes - chargedBytes;
         chargedBytes = bytes;
         if (change < 0 || (frameCompleted && bytes > 0 && context().channel().isWritable())) {

@@ -25,7 +25,7 @@ final class MessageDeframer {
     private int headerBytes;
     private boolean compressed;
     private long length;
-private long previousLength;
+    private long previousLength;
     private byte[] payload = EMPTY;
     private int payloadBytes;
 
@@ -66,8 +66,8 @@ private long previousLength;
             return null;
         }
         RequestMessage message = new RequestMessage(payload, compressed);
-previousLength = length;
-discard();
+        previousLength = length;
+        discard();
         return message;
     }
 

@@ -1,12 +1,12 @@
 package io.millrace.broker.listener.grpc.transport;
 
-import java.util.Objects;
 import akka.util.ByteIterator;
 import akka.util.ByteString;
 import io.millrace.raft.log.FileSlice;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,22 +55,22 @@ final class ResponseMessage {
     }
 
     /** Returns how many of the remaining bytes are on the heap. */
-int remainingHeapBytes() {
-return Math.max(0, remainingBytes() - (tail == null ? 0 : tail.sizeBytes()));
-}
+    int remainingHeapBytes() {
+        return Math.max(0, remainingBytes() - (tail == null ? 0 : tail.sizeBytes()));
+    }
 
-/** Takes the next bytes, which must be in the file. After this, {@link #copyTo} must not be asked for more bytes. */
-FileSliceRegion takeRegion(int bytes) {
-takenBytes += bytes;
-return new FileSliceRegion(Objects.requireNonNull(tail), bytes);
-}
+    /** Takes the next bytes, which must be in the file. After this, {@link #copyTo} must not be asked for more bytes. */
+    FileSliceRegion takeRegion(int bytes) {
+        takenBytes += bytes;
+        return new FileSliceRegion(Objects.requireNonNull(tail), bytes);
+    }
 
-/** Appends the next bytes to a buffer that has space for them. */
+    /** Appends the next bytes to a buffer that has space for them. */
     void copyTo(ByteBuf target, int bytes) throws IOException {
         if (bytes == 0) {
-return;
-}
-ByteBuffer space = target.nioBuffer(target.writerIndex(), bytes);
+            return;
+        }
+        ByteBuffer space = target.nioBuffer(target.writerIndex(), bytes);
         head.copyToBuffer(space);
         if (tail != null) {
             tail.readInto(space);
@@ -80,10 +80,10 @@ ByteBuffer space = target.nioBuffer(target.writerIndex(), bytes);
     }
 
     @Nullable FileSlice file() {
-return tail;
-}
+        return tail;
+    }
 
-/** Closes the file. Idempotent. */
+    /** Closes the file. Idempotent. */
     void release() {
         if (tail != null) {
             tail.close();

@@ -1,32 +1,22 @@
 package io.millrace.broker.listener.grpc.transport;
 
-import io.netty.channel.ChannelHandlerContext;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import akka.grpc.Trailers;
 import akka.http.javadsl.model.HttpEntity;
 import akka.http.javadsl.model.HttpResponse;
 import akka.stream.ActorAttributes;
 import akka.stream.javadsl.Sink;
-import akka.util.ByteString;
 import io.grpc.Status;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.common.net.ReceiveMemoryPool;
-import io.netty.buffer.ByteBuf;
-import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelPromise;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http2.Http2Error;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.Http2Stream;
-import java.nio.ByteBuffer;
 import java.time.Duration;
-import io.netty.handler.codec.http2.Http2RemoteFlowController;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Subscriber;
@@ -46,7 +36,6 @@ final class ResponseWriter {
     private static final RateLimitedLog LOG = new RateLimitedLog(LoggerFactory.getLogger(ResponseWriter.class));
 
     private static final int READ_AHEAD_BYTES_MAX = 32 << 10;
-    
 
     private final GrpcConnectionHandler connection;
     private final Http2Stream stream;
@@ -98,7 +87,7 @@ final class ResponseWriter {
             });
         } else {
             FileResponses files = response.getAttribute(FileResponses.KEY).orElseGet(FileResponses::new);
-connection.executeLater(() -> writeHeaders(headers));
+            connection.executeLater(() -> writeHeaders(headers));
             ((HttpEntity.Chunked) response.entity())
                     .getChunks()
                     .to(Sink.fromSubscriber(new ChunkSubscriber(reserved, files)))
@@ -177,20 +166,23 @@ connection.executeLater(() -> writeHeaders(headers));
         long bytes = message.queuedBytes();
         if (finished || (!reserved && !account.charge(bytes))) {
             message.release();
-connection.unsentBytes().addAndGet(-bytes);
+            connection.unsentBytes().addAndGet(-bytes);
             if (!finished) {
                 reset(Http2Error.ENHANCE_YOUR_CALM); // another thread has just evicted the call
             }
             return;
         }
         ChannelPromise written = newWrite(() -> {
-connection.unsentBytes().addAndGet(-bytes);
+            connection.unsentBytes().addAndGet(-bytes);
             if (!reserved) {
                 account.release(bytes);
             }
             onWritten.run();
         });
-        connection.encoder().flowController().addFlowControlled(stream, new QueuedResponse(connection, stream.id(), message, written));
+        connection
+                .encoder()
+                .flowController()
+                .addFlowControlled(stream, new QueuedResponse(connection, stream.id(), message, written));
         connection.flushSoon();
     }
 
@@ -245,27 +237,23 @@ connection.unsentBytes().addAndGet(-bytes);
         }
         return connection.context().newPromise().addListener(done -> {
             pendingWrites--;
-            if (!done.isSuccess()) { markFinished();
-connection.executeLater(() -> reset(Http2Error.INTERNAL_ERROR)); // unless the stream is already closed
-
+            if (!done.isSuccess()) {
+                markFinished();
+                connection.executeLater(() -> reset(Http2Error.INTERNAL_ERROR)); // unless the stream is already closed
             }
             lastProgressNanos = connection.nowNanos();
             action.run();
         });
     }
 
-
-
-
-
     /** Receives the chunks of a streamed response on Akka's threads. Each chunk is one message, or the trailers. */
     private final class ChunkSubscriber implements Subscriber<HttpEntity.ChunkStreamPart> {
         private final boolean reserved;
-private final FileResponses files;
+        private final FileResponses files;
         private @Nullable Subscription demand;
 
         ChunkSubscriber(boolean reserved, FileResponses files) {
-this.files = files;
+            this.files = files;
             this.reserved = reserved;
         }
 
@@ -296,7 +284,8 @@ this.files = files;
                 return;
             }
             Subscription source = Objects.requireNonNull(demand);
-            ResponseMessage message = files.take().map(ResponseMessage::open).orElseGet(() -> ResponseMessage.of(chunk.data()));
+            ResponseMessage message =
+                    files.take().map(ResponseMessage::open).orElseGet(() -> ResponseMessage.of(chunk.data()));
             boolean readAhead = connection.unsentBytes().addAndGet(message.queuedBytes()) <= READ_AHEAD_BYTES_MAX;
             connection.executeLater(
                     () -> writeMessage(message, reserved, readAhead ? () -> {} : () -> source.request(1)));

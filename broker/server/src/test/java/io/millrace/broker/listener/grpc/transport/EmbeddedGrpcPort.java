@@ -1,12 +1,5 @@
 package io.millrace.broker.listener.grpc.transport;
 
-import java.nio.channels.Channels;
-import io.netty.buffer.Unpooled;
-import io.netty.channel.ChannelOutboundBuffer;
-import io.netty.channel.FileRegion;
-import java.io.ByteArrayOutputStream;
-import java.io.UncheckedIOException;
-import java.io.IOException;
 import akka.grpc.Trailers;
 import akka.http.javadsl.model.AttributeKeys;
 import akka.http.javadsl.model.HttpEntities;
@@ -21,9 +14,16 @@ import io.millrace.broker.listener.net.ClientConnectionRegistry;
 import io.millrace.node.config.BrokerSettings.PortLimits;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.security.authentication.Authenticator;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelOutboundBuffer;
+import io.netty.channel.FileRegion;
 import io.netty.channel.embedded.EmbeddedChannel;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.channels.Channels;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -58,30 +58,30 @@ final class EmbeddedGrpcPort {
 
     /** A channel that, like a real event loop, does not start a task inside another task. */
     private final class SequentialChannel extends EmbeddedChannel {
-private boolean runningTasks;
+        private boolean runningTasks;
 
-@Override
-protected void doWrite(ChannelOutboundBuffer pending) throws Exception {
-if (!socketsFull) {
-super.doWrite(pending);
-}
-}
+        @Override
+        protected void doWrite(ChannelOutboundBuffer pending) throws Exception {
+            if (!socketsFull) {
+                super.doWrite(pending);
+            }
+        }
 
-/** Reads a file region before its write completes, as a socket does. */
-@Override
-protected void handleOutboundMessage(Object message) {
-if (message instanceof FileRegion region) {
-ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-try {
-sendfileBytes += region.transferTo(Channels.newChannel(bytes), 0);
-} catch (IOException e) {
-throw new UncheckedIOException(e);
-}
-super.handleOutboundMessage(Unpooled.wrappedBuffer(bytes.toByteArray()));
-} else {
-super.handleOutboundMessage(message);
-}
-}
+        /** Reads a file region before its write completes, as a socket does. */
+        @Override
+        protected void handleOutboundMessage(Object message) {
+            if (message instanceof FileRegion region) {
+                ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+                try {
+                    sendfileBytes += region.transferTo(Channels.newChannel(bytes), 0);
+                } catch (IOException e) {
+                    throw new UncheckedIOException(e);
+                }
+                super.handleOutboundMessage(Unpooled.wrappedBuffer(bytes.toByteArray()));
+            } else {
+                super.handleOutboundMessage(message);
+            }
+        }
 
         @Override
         public void runPendingTasks() {

@@ -1,7 +1,5 @@
 package io.millrace.broker.listener.grpc.transport;
 
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import static io.millrace.broker.listener.grpc.transport.RawHttp2Client.gzip;
 import static io.millrace.broker.listener.grpc.transport.RawHttp2Client.gzipMessage;
 import static io.millrace.broker.listener.grpc.transport.RawHttp2Client.message;
@@ -20,6 +18,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class MessageDeframerTest {
     private static final int LIMIT = 1_000;
@@ -38,18 +38,19 @@ class MessageDeframerTest {
         }
     }
 
-@ParameterizedTest
-@CsvSource({"0, 1000, 20", "100, 1000, 200", "900, 1000, 1000", "900, 50, 50"})
-void bufferIsAtMostTwiceThePreviousMessageAndWhatThePoolAllows(int previousBytes, int allowedBytes, int expectedBytes) {
-MessageDeframer deframer = new MessageDeframer(LIMIT, false, (length, received) -> allowedBytes);
-deframer.read(Unpooled.wrappedBuffer(message(new byte[LIMIT])));
-deframer.read(Unpooled.wrappedBuffer(message(new byte[previousBytes])));
+    @ParameterizedTest
+    @CsvSource({"0, 1000, 20", "100, 1000, 200", "900, 1000, 1000", "900, 50, 50"})
+    void bufferIsAtMostTwiceThePreviousMessageAndWhatThePoolAllows(
+            int previousBytes, int allowedBytes, int expectedBytes) {
+        MessageDeframer deframer = new MessageDeframer(LIMIT, false, (length, received) -> allowedBytes);
+        deframer.read(Unpooled.wrappedBuffer(message(new byte[LIMIT])));
+        deframer.read(Unpooled.wrappedBuffer(message(new byte[previousBytes])));
 
-deframer.read(Unpooled.wrappedBuffer(message(0, LIMIT, new byte[0])));
-assertThat(deframer.memoryBytes()).isZero();
-deframer.read(Unpooled.wrappedBuffer(new byte[10]));
-assertThat(deframer.memoryBytes()).isEqualTo(expectedBytes);
-}
+        deframer.read(Unpooled.wrappedBuffer(message(0, LIMIT, new byte[0])));
+        assertThat(deframer.memoryBytes()).isZero();
+        deframer.read(Unpooled.wrappedBuffer(new byte[10]));
+        assertThat(deframer.memoryBytes()).isEqualTo(expectedBytes);
+    }
 
     @Test
     void oversizedMessageIsRejectedByItsLengthWhichIsUnsigned() {

@@ -163,9 +163,13 @@ final class RawHttp2Client {
         send(Http2FrameTypes.WINDOW_UPDATE, 0, streamId, intBytes(bytes));
     }
 
-void changeSetting(char id, int value) {
-send(Http2FrameTypes.SETTINGS, 0, 0, ByteBuffer.allocate(6).putChar(id).putInt(value).array());
-}
+    void changeSetting(char id, int value) {
+        send(
+                Http2FrameTypes.SETTINGS,
+                0,
+                0,
+                ByteBuffer.allocate(6).putChar(id).putInt(value).array());
+    }
 
     void advance(Duration duration) {
         for (long second = 0; second < duration.toSeconds(); second++) {
@@ -216,9 +220,9 @@ send(Http2FrameTypes.SETTINGS, 0, 0, ByteBuffer.allocate(6).putChar(id).putInt(v
         switch (type) {
             case Http2FrameTypes.HEADERS -> response.headers.add(decoder.decodeHeaders(streamId, payload));
             case Http2FrameTypes.DATA -> {
-response.largestFrameBytes = Math.max(response.largestFrameBytes, payload.readableBytes());
-response.data.writeBytes(ByteBufUtil.getBytes(payload));
-}
+                response.largestFrameBytes = Math.max(response.largestFrameBytes, payload.readableBytes());
+                response.data.writeBytes(ByteBufUtil.getBytes(payload));
+            }
             case Http2FrameTypes.WINDOW_UPDATE -> response.windowReturned += payload.readInt();
             case Http2FrameTypes.RST_STREAM -> response.reset = Http2Error.valueOf(payload.readInt());
             case Http2FrameTypes.GO_AWAY -> goAway = Http2Error.valueOf(payload.getInt(4));
