@@ -486,6 +486,22 @@ class EventBusTest {
     }
 
     @Test
+    void closingTheClientEndsTheWaitForAHandler() throws Exception {
+        MillraceClient own = cluster.client();
+        try (EventBus bus = EventBus.builder(own, name)
+                .route(OrderEvent.class, name, OrderEvent::order)
+                .subscribeGrace(Duration.ofHours(1))
+                .build()) {
+            bus.publishBatch(List.of(new Placed("b", 1), PAID)).join();
+            bus.subscribe(name, Paid.class, handled::add).join();
+            handled.take(); // The earlier event has reached a worker too.
+
+            own.close();
+            assertThat(bus.stats().unhandled()).isEqualTo(1);
+        }
+    }
+
+    @Test
     void closingTheClientEndsTheWaitForTermination() {
         MillraceClient own = cluster.client();
         try (EventBus bus = EventBus.builder(own, name).build()) {

@@ -8,6 +8,7 @@ import io.millrace.client.eventbus.EventDispatcher.Binding;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryRules;
 import io.millrace.client.internal.producer.DefaultProducer;
+import io.millrace.client.internal.queue.DefaultQueueConsumer;
 import io.millrace.client.internal.util.ClientThreads;
 import io.millrace.client.internal.util.CloseDeadline;
 import io.millrace.client.internal.util.Durations;
@@ -356,7 +357,6 @@ public final class EventBus implements AutoCloseable {
                 var unused = consumer.closeAsync(timeout);
             }
             subscriptions.forEach((topic, subscription) -> {
-                subscription.dispatcher().setGrace(Duration.ZERO);
                 if (!consumers.containsKey(topic)) {
                     end(topic, subscription, null); // During an outage, its thread is blocked in a request.
                 }
@@ -430,6 +430,8 @@ public final class EventBus implements AutoCloseable {
             }
             Futures.await(consumer.ready());
             subscription.dispatcher().setGrace(subscribeGrace); // A slow join must not use up the grace period.
+            ((DefaultQueueConsumer) consumer)
+                    .whenClosing(() -> subscription.dispatcher().setGrace(Duration.ZERO));
             Futures.onComplete(
                     consumer.processAsync(subscription.dispatcher()),
                     done -> {

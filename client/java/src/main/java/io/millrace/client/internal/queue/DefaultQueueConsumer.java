@@ -82,6 +82,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
     private final QueueConnection connection;
     private final SettlementQueue settlements;
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
+    private final CompletableFuture<Void> closing = new CompletableFuture<>();
     private final CompletableFuture<Void> closed = new CompletableFuture<>();
     private final Set<Delivery> leased = new LinkedHashSet<>();
     /** The leased messages that the application has not received. */
@@ -154,6 +155,11 @@ public final class DefaultQueueConsumer implements QueueConsumer {
             window.resize(CLIENT_BUFFER_BYTES / consumers);
             scheduleFlush();
         }
+    }
+
+    /** Runs the action once this consumer has started to close. Its handlers may still be running. */
+    public void whenClosing(Runnable action) {
+        var unused = closing.thenRun(action);
     }
 
     /** Runs the action once this consumer is closed. */
@@ -313,6 +319,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
             }
             state = State.DRAINING;
             MillraceException cause = closeCause();
+            completions.add(() -> closing.complete(null));
             completions.add(() -> ready.completeExceptionally(cause));
             demands.forEach(demand -> completions.add(() -> demand.result().completeExceptionally(cause)));
             demands.clear();
