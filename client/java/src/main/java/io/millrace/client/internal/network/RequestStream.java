@@ -125,7 +125,7 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
         }
     }
 
-    private record Pending<RespT>(long deadlineNanos, int requestBytes, CompletableFuture<RespT> result) {}
+    private record Pending<RespT>(long id, long deadlineNanos, int requestBytes, CompletableFuture<RespT> result) {}
 
     /** How long each response extends the timeout of the other requests. */
     private static final long TIMEOUT_EXTENSION_NANOS = TimeUnit.SECONDS.toNanos(5);
@@ -217,7 +217,7 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
             OutT message =
                     kind.message().of(id, (int) Math.min(Integer.MAX_VALUE, Math.max(1, timeout.toMillis())), request);
             Pending<RespT> sent =
-                    new Pending<>(System.nanoTime() + timeout.toNanos(), message.getSerializedSize(), result);
+                    new Pending<>(id, System.nanoTime() + timeout.toNanos(), message.getSerializedSize(), result);
             pending.put(id, sent);
             armTimer(sent.deadlineNanos());
             requests.onNext(message);
@@ -243,23 +243,34 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
     private void onStreamError(Throwable thrown) {
         MillraceException failure = StatusTranslator.translate(thrown, address, tracer.isSent());
         boolean rejectedAtStart = RetryRules.rejectsConnection(failure) && !hasResponded();
+        long oversizedId = oversizedRequestId(failure);
         end(
                 failure,
-                request -> rejectedAtStart ? failure : errorForPending(request, failure),
+                request -> rejectedAtStart ? failure : errorForPending(request, failure, oversizedId),
                 !failure.errorCode().isConnectionError());
+    }
+
+    /** Returns the id of the request whose size has ended the stream, or {@link Long#MAX_VALUE} if there is none. */
+    private synchronized long oversizedRequestId(MillraceException failure) {
+        String sizeBytes = failure.metadata().get("size_bytes");
+        return pending.values().stream()
+                .filter(request -> failure.errorCode() == ErrorCode.MESSAGE_TOO_LARGE
+                        && Integer.toString(request.requestBytes()).equals(sizeBytes))
+                .mapToLong(Pending::id)
+                .min()
+                .orElse(Long.MAX_VALUE);
     }
 
     /**
      * Returns the error for a request that was in flight when the stream failed. The stream's error is not specific to
-     * the request, so the outcome is unknown. The exception is an oversized message, which also ends the stream and can
-     * be identified by its size.
+     * the request, so the outcome is unknown. The exception is an oversized message, because the broker reads neither
+     * that one nor any later one.
      */
-    private MillraceException errorForPending(Pending<RespT> request, MillraceException failure) {
-        boolean tooLarge = failure.errorCode() == ErrorCode.MESSAGE_TOO_LARGE;
-        boolean isOversizedRequest = tooLarge
-                && Integer.toString(request.requestBytes())
-                        .equals(failure.metadata().get("size_bytes"));
-        if (isOversizedRequest
+    private MillraceException errorForPending(Pending<RespT> request, MillraceException failure, long oversizedId) {
+        if (request.id() > oversizedId) {
+            return errorForUnsent(failure);
+        }
+        if (request.id() == oversizedId
                 || failure.isOutcomeUnknown()
                 || failure.errorCode() == ErrorCode.CONNECTION_FAILED
                 || failure.errorCode() == ErrorCode.INCONSISTENT_CLUSTER_ID) {

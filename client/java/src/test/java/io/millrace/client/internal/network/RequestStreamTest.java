@@ -230,6 +230,7 @@ class RequestStreamTest {
                 .setRecordBatches(ByteString.copyFrom(new byte[1000]))
                 .build();
         CompletableFuture<ProduceResponse> large = stream.send(batch, LONG);
+        CompletableFuture<ProduceResponse> unread = send(2, LONG);
         arrived.take();
         int size = arrived.take().getSerializedSize();
         responses
@@ -243,6 +244,8 @@ class RequestStreamTest {
         assertThat(failureOf(large).isOutcomeUnknown()).isFalse();
         assertThat(failureOf(small).errorCode()).isEqualTo(ErrorCode.CONNECTION_LOST);
         assertThat(failureOf(small).isOutcomeUnknown()).isTrue();
+        assertThat(failureOf(unread).isOutcomeUnknown()).isFalse();
+        assertThat(failureOf(unread).isRetriable()).isTrue();
 
         MillraceException tooLate = failureOf(stream.send(request(3), LONG));
         assertThat(tooLate.isRetriable())

@@ -88,8 +88,8 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
     /** The bytes that are withheld from the flow-control window, because their message waits for its admission. */
     private int unadmittedBytes;
 
-    private @Nullable ApiException expiry;
-    private long expiryNanos;
+    private @Nullable ApiException finalError;
+    private long finalErrorNanos;
 
     GrpcCall(GrpcConnectionHandler connection, Http2Stream stream, GrpcTransport transport) {
         this.connection = connection;
@@ -212,22 +212,27 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
      * respond to the requests in flight. A unary call ends by itself.
      */
     private void checkSession() {
-        if (session == null || expiry != null) {
+        if (session == null || finalError != null) {
             return;
         }
         try {
             session.checkValid();
         } catch (ApiException e) {
             if (streamsRequests) {
-                expiry = e;
-                expiryNanos = connection.nowNanos();
-                receiving = null;
-                response.failAtEnd(e);
-                requests.end();
+                failAfterResponses(e);
             } else if (response.isStreaming()) {
                 response.fail(e);
             }
         }
+    }
+
+    /** Discards further requests, and ends the stream when the earlier ones have their responses. */
+    private void failAfterResponses(ApiException error) {
+        finalError = error;
+        finalErrorNanos = connection.nowNanos();
+        receiving = null;
+        response.failAtEnd(error);
+        requests.end();
     }
 
     /** Consumes the payload of a DATA frame, and returns the bytes to return to the flow-control window now. */
@@ -240,7 +245,11 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
                 readMessage(receiving, data);
             }
         } catch (ApiException e) {
-            response.fail(e);
+            if (streamsRequests && receiving != null && receiving.method().writesRecords()) {
+                failAfterResponses(e); // The writes in flight would otherwise have an unknown outcome.
+            } else {
+                response.fail(e);
+            }
         }
         return returnableBytes(receivedBytes);
     }
@@ -333,8 +342,8 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
     void checkDeadlines(long nowNanos, long elapsedNanos) {
         response.checkDeadline(nowNanos);
         checkSession();
-        if (expiry != null && nowNanos - expiryNanos >= client.receiveTimeout().toNanos()) {
-            response.fail(expiry);
+        if (finalError != null && nowNanos - finalErrorNanos >= client.receiveTimeout().toNanos()) {
+            response.fail(finalError);
         }
         if (receiving == null) {
             return;

@@ -53,6 +53,9 @@ final class EmbeddedGrpcPort {
     /** Takes a stream of requests and responds when the test does. It accounts for its own responses. */
     static final String STREAM = "/test.Service/Stream";
 
+    /** Like {@link #STREAM}, but counts as a method that writes records. */
+    static final String WRITE_STREAM = "/test.Service/ProduceStream";
+
     /** A call that has reached its handler. */
     record Invocation(HttpEntity request, CompletableFuture<HttpResponse> response, CompletableFuture<Void> ended) {}
 
@@ -122,6 +125,7 @@ final class EmbeddedGrpcPort {
                 new GrpcMethod(ECHO, false, false, echo),
                 new GrpcMethod(HEALTH, false, false, echo),
                 new GrpcMethod(UNARY, false, false, manual),
+                new GrpcMethod(WRITE_STREAM, true, true, manual),
                 new GrpcMethod(STREAM, true, true, manual));
         Map<String, Supplier<List<GrpcMethod>>> services = new HashMap<>();
         methods.forEach(method -> services.put(method.path().split("/", -1)[1], () -> methods));

@@ -122,6 +122,25 @@ class GrpcAuthenticationTest {
     }
 
     @Test
+    void oversizedWriteEndsItsStreamAfterTheResponsesInFlight() {
+        int call = client.open(as("good", EmbeddedGrpcPort.WRITE_STREAM));
+        authenticator.accept();
+        CompletableFuture<Void> processed = new CompletableFuture<>();
+        Invocation invocation = port.invocations.get(0);
+        respond(
+                invocation,
+                invocation.request().getDataBytes().mapAsync(4, bytes -> processed.thenApply(done -> bytes)));
+        client.data(call, SMALL);
+        client.data(call, message(0, EmbeddedGrpcPort.MESSAGE_BYTES_MAX + 1, new byte[1]));
+        client.data(call, SMALL);
+        assertThat(errorOf(call)).isEmpty();
+
+        processed.complete(null);
+        assertThat(client.response(call).data.toByteArray()).isEqualTo(SMALL);
+        assertThat(errorOf(call)).isEqualTo("MessageTooLarge");
+    }
+
+    @Test
     void silentResponseStreamEndsWhenItsSessionExpires() {
         int call = client.call(as("good", UNARY), SMALL);
         authenticator.accept();
