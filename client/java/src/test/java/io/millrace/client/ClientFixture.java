@@ -74,7 +74,7 @@ public final class ClientFixture implements AutoCloseable {
         return new MillraceClient(
                 settings,
                 address -> {
-                    timers.advance(connectDelay);
+                    timers.advance(connectDelay.dividedBy(2)); // A broker has two channels.
                     if (outOfMemory.getAndSet(false)) {
                         throw new OutOfMemoryError("injected by the test");
                     }

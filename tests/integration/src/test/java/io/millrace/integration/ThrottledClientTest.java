@@ -30,8 +30,8 @@ class ThrottledClientTest {
     private static final int RECORDS = 160;
     private static final int RECORD_BYTES = 1_000;
 
-    /** All calls and streams of a client share one connection. */
-    private static final Quota QUOTA = new Quota(OptionalLong.of(80_000), OptionalLong.of(80_000), OptionalInt.of(1));
+    /** A client has one connection for its writes, and one for all other calls. */
+    private static final Quota QUOTA = new Quota(OptionalLong.of(80_000), OptionalLong.of(80_000), OptionalInt.of(2));
 
     @Test
     void producerAndConsumerGetEverythingThroughInOrderAndSeeTheThrottleTime() {

@@ -34,13 +34,16 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The client's connections, one per broker. A connection is opened on first use and shared by all calls. The pool also
- * tracks which brokers failed recently.
+ * The client's connections, which are opened on first use. The pool also tracks which brokers failed recently.
+ *
+ * <p>Each broker has one connection for writes, and one for all other calls. A broker that is short of memory stops
+ * reading from the socket of a large write, and that must not delay fetches, heartbeats and acknowledgements.
  *
  * <p>gRPC reconnects automatically, but with a backoff of up to two minutes. The pool resets that backoff for every
  * call to a failed broker, so that a restarted broker is used immediately.
@@ -212,12 +215,7 @@ public final class ConnectionPool implements AutoCloseable {
         }
         Connection connection = connectionTo(address);
         return slot.apply(connection)
-                .send(
-                        connection.channel,
-                        address,
-                        reachable -> recordReachability(address, connection, reachable),
-                        request,
-                        timeout)
+                .send(address, reachable -> recordReachability(address, connection, reachable), request, timeout)
                 .whenComplete((response, thrown) -> {
                     if (thrown == null) {
                         onResponse.accept(response);
@@ -235,7 +233,7 @@ public final class ConnectionPool implements AutoCloseable {
         ErrorCode code = failure.errorCode();
         boolean sessionEnded = code == ErrorCode.SESSION_EXPIRED || code == ErrorCode.NOT_AUTHENTICATED;
         if (code == ErrorCode.TLS_HANDSHAKE_FAILED || (sessionEnded && authenticatesByCertificate)) {
-            connection.channel.enterIdle();
+            connection.channels().forEach(ManagedChannel::enterIdle);
         }
         // If no broker is reachable, the caller gets the error instead.
         if (code == ErrorCode.TLS_HANDSHAKE_FAILED && lastReachable != null && !connection.tlsFailureLogged) {
@@ -265,15 +263,16 @@ public final class ConnectionPool implements AutoCloseable {
     }
 
     private Connection connectionTo(HostPort address) {
-        Connection connection = byAddress.computeIfAbsent(address, a -> new Connection(channelFactory.apply(a)));
+        Connection connection = byAddress.computeIfAbsent(address, Connection::new);
         if (connection.failedAtNanos != null) {
-            connection.channel.resetConnectBackoff();
+            connection.channels().forEach(ManagedChannel::resetConnectBackoff);
         }
         return connection;
     }
 
     boolean isConnected(HostPort address) {
-        return connectionTo(address).channel.getState(false) == ConnectivityState.READY;
+        return connectionTo(address).channels().stream()
+                .anyMatch(channel -> channel.getState(false) == ConnectivityState.READY);
     }
 
     /** Fails all requests and streams to a broker. The next request opens a new connection. */
@@ -281,11 +280,12 @@ public final class ConnectionPool implements AutoCloseable {
         Connection connection = byAddress.get(address);
         if (connection != null && !closed) {
             LOG.info("Disconnecting from {}: requests are waiting, and the cluster reports a failed broker", address);
-            ManagedChannel old = connection.channel;
+            List<ManagedChannel> old = connection.channels();
+            connection.writeChannel = channelFactory.apply(address);
             connection.channel = channelFactory.apply(address);
             connection.produce.abort();
             connection.fetch.abort();
-            old.shutdownNow();
+            old.forEach(ManagedChannel::shutdownNow);
         }
     }
 
@@ -330,7 +330,7 @@ public final class ConnectionPool implements AutoCloseable {
     @Override
     public synchronized void close() {
         closed = true;
-        byAddress.values().forEach(connection -> connection.channel.shutdownNow());
+        byAddress.values().forEach(connection -> connection.channels().forEach(ManagedChannel::shutdownNow));
     }
 
     private long failedAtNanos(HostPort address) {
@@ -354,25 +354,35 @@ public final class ConnectionPool implements AutoCloseable {
 
     private final class Connection {
         volatile ManagedChannel channel;
+        volatile ManagedChannel writeChannel;
         volatile @Nullable Long failedAtNanos;
         volatile boolean tlsFailureLogged;
         final ThrottledLog failures = new ThrottledLog(ConnectionPool.class, timers);
         final AtomicBoolean isFailureLogged = new AtomicBoolean();
-        final StreamSlot<ProduceRequest, ProduceResponse, ?, ?> produce = new StreamSlot<>(RequestStream.Kind.PRODUCE);
-        final StreamSlot<FetchRequest, FetchResponse, ?, ?> fetch = new StreamSlot<>(RequestStream.Kind.FETCH);
+        final StreamSlot<ProduceRequest, ProduceResponse, ?, ?> produce =
+                new StreamSlot<>(RequestStream.Kind.PRODUCE, () -> writeChannel);
+        final StreamSlot<FetchRequest, FetchResponse, ?, ?> fetch =
+                new StreamSlot<>(RequestStream.Kind.FETCH, () -> channel);
 
-        Connection(ManagedChannel channel) {
-            this.channel = channel;
+        Connection(HostPort address) {
+            this.channel = channelFactory.apply(address);
+            this.writeChannel = channelFactory.apply(address);
+        }
+
+        List<ManagedChannel> channels() {
+            return List.of(channel, writeChannel);
         }
     }
 
     /** The holder of one request stream. It opens the stream on demand and replaces it after it has ended. */
     private final class StreamSlot<ReqT, RespT, OutT extends MessageLite, InT> {
         private final RequestStream.Kind<ReqT, RespT, OutT, InT> kind;
+        private final Supplier<ManagedChannel> channel;
         private @Nullable RequestStream<ReqT, RespT, OutT, InT> stream;
 
-        StreamSlot(RequestStream.Kind<ReqT, RespT, OutT, InT> kind) {
+        StreamSlot(RequestStream.Kind<ReqT, RespT, OutT, InT> kind, Supplier<ManagedChannel> channel) {
             this.kind = kind;
+            this.channel = channel;
         }
 
         synchronized void abort() {
@@ -382,14 +392,10 @@ public final class ConnectionPool implements AutoCloseable {
         }
 
         synchronized CompletableFuture<RespT> send(
-                ManagedChannel channel,
-                HostPort address,
-                Consumer<Boolean> onReachability,
-                ReqT request,
-                Duration timeout) {
+                HostPort address, Consumer<Boolean> onReachability, ReqT request, Duration timeout) {
             RequestStream<ReqT, RespT, OutT, InT> current = stream;
             if (current == null || current.hasEnded()) {
-                current = new RequestStream<>(kind, channel, address, executor, onReachability);
+                current = new RequestStream<>(kind, channel.get(), address, executor, onReachability);
                 stream = current;
             }
             return current.send(request, timeout);

@@ -49,6 +49,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -338,7 +339,7 @@ class RequestStreamTest {
                 }
 
                 @Override
-                public void cancel(String message, Throwable cause) {
+                public void cancel(@Nullable String message, @Nullable Throwable cause) {
                     if (connectsBeforeCancellation) {
                         options.getStreamTracerFactories()
                                 .get(0)

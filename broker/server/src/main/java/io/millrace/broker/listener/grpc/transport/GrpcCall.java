@@ -342,7 +342,8 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
     void checkDeadlines(long nowNanos, long elapsedNanos) {
         response.checkDeadline(nowNanos);
         checkSession();
-        if (finalError != null && nowNanos - finalErrorNanos >= client.receiveTimeout().toNanos()) {
+        if (finalError != null
+                && nowNanos - finalErrorNanos >= client.receiveTimeout().toNanos()) {
             response.fail(finalError);
         }
         if (receiving == null) {
