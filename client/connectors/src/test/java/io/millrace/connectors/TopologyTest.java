@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -111,6 +112,7 @@ class TopologyTest extends StreamTestBase {
     @ParameterizedTest
     @ValueSource(ints = {1, 2})
     @SuppressWarnings("NullAway") // It loses the key's annotation when it infers the type of a function.
+    @Tag("full")
     void backlogIsCountedCompletelyAfterGroupBy(int levels) {
         CLIENT.admin().growTopic(input, 6);
         long startMillis = BASE_MILLIS / 60_000 * 60_000 - 7_200_000;

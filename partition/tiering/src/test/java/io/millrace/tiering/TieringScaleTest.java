@@ -117,6 +117,7 @@ class TieringScaleTest {
 
     /** A replica saves its whole producer state several times per segment, so those files show the state's size. */
     @Test
+    @Tag("full")
     void replicaForgetsAbortedTransactionsThatAreOnlyRemote() throws IOException {
         int transactions = Integer.getInteger("tiering.aborts", 400_000);
         int perEntry = 5_000;

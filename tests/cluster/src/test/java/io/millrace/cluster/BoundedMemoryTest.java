@@ -20,6 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
  * ({@code -XX:+ExitOnOutOfMemoryError}), so it has stayed within its heap if all writes succeed.
  */
 @Tag("slow")
+@Tag("full")
 class BoundedMemoryTest {
     private static final int CLIENTS = 200;
     private static final int RECORDS = 4;

@@ -32,6 +32,7 @@ class DisasterRecoveryTest {
                     .formatted(System.currentTimeMillis());
 
     @Test
+    @Tag("full")
     void staleSurvivorFencesTheRunningOldMajorityAndRegainsThreeReplicas(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = ProcessCluster.secure(directory, 3, id -> "")) {
             cluster.startAll();

@@ -21,6 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests of the consumer group commands against a real broker. {@code bin/chaos --consumers} covers failures. */
 @Tag("slow")
+@Tag("full")
 class GroupCommandsTest {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final int PARTITIONS = 2;

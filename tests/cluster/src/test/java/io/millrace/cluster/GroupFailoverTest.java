@@ -32,6 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Checks that a consumer group survives the loss of its coordinator. */
 @Tag("slow")
 @Order(Integer.MAX_VALUE - 3) // long tests start early; see junit-platform.properties
+@Tag("full")
 class GroupFailoverTest {
     private static final String GROUP = "orders-readers";
     private static final String TOPIC = "orders";

@@ -34,6 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Broker processes under the restrictions of hardened containers. */
 @EnabledOnOs(value = OS.LINUX, disabledReason = "needs prlimit and unshare")
 @Tag("slow")
+@Tag("full")
 class HostileEnvironmentTest {
     private static final int IDLE_CONNECTIONS = 1_100;
 

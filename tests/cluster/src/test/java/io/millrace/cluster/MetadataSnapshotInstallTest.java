@@ -25,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * snapshot.
  */
 @Tag("slow")
+@Tag("full")
 class MetadataSnapshotInstallTest {
     /** More than enough changes to exceed a 4 KiB log. */
     private static final int CHANGES = 30;

@@ -15,6 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The advice about topics with two replicas, in the logs of broker processes and in the output of the CLI. */
 @Tag("slow")
+@Tag("full")
 class TwoReplicasTest {
     @Test
     void creationIsLoggedOnceAndTheClusterStaysHealthy(@TempDir Path directory) throws Exception {

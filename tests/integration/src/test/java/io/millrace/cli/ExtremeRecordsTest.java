@@ -90,6 +90,7 @@ class ExtremeRecordsTest {
     }
 
     @Test
+    @Tag("full")
     void recordIsRefusedOrPassesUnchangedThroughEveryCopy() {
         Stream.of("in", "routed", "delayed", "undecided")
                 .forEach(topic -> source.admin().createTopic(topic, 1, 1, ANY_TIME));

@@ -63,6 +63,7 @@ class LargeRecordsTest {
     }
 
     @Test
+    @Tag("full")
     void largeRecordsReachEveryReader(@TempDir Path directory) {
         Stream.of("in", "routed", "delayed").forEach(topic -> source.admin().createTopic(topic, 1, 3, LARGE));
         source.routes().create("copy", "in", "routed", "");

@@ -31,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests internal writes that keep failing through the Java client and the CLI, against three brokers. */
 @Tag("slow")
 @Timeout(300)
+@Tag("full")
 class StalledWritesTest {
 
     private final EmbeddedCluster cluster = EmbeddedCluster.start(3);

@@ -34,6 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests three embedded brokers that never agree on {@code cluster.coordinators}. */
 @Tag("slow")
+@Tag("full")
 class CoordinatorCountTest {
     private static final List<String> NAMES = List.of("a", "b", "c", "d", "e", "f");
 

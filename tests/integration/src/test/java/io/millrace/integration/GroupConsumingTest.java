@@ -110,6 +110,7 @@ class GroupConsumingTest {
     }
 
     @Test
+    @Tag("full")
     void everyRecordIsHandledDespiteBrokerRestarts() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(3);
                 MillraceClient client = cluster.client();

@@ -36,6 +36,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests automatic and manual leader balancing, and replica reassignment, on a real cluster. */
 @Tag("slow")
+@Tag("full")
 class LeaderBalanceTest {
     private static final String TOPIC = "orders";
     private static final int PARTITIONS = 12;

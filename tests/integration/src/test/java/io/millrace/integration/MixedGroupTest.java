@@ -34,6 +34,7 @@ import org.junit.jupiter.api.Timeout;
 /** Tests a group in which {@code Consume} streams and a Java consumer share the partitions. */
 @Tag("slow")
 @Timeout(300)
+@Tag("full")
 class MixedGroupTest {
     private static final String TOPIC = "orders";
     private static final String GROUP = "readers";

@@ -201,6 +201,7 @@ class TracingTest {
     }
 
     @Test
+    @Tag("full")
     void applicationCompilesAndRunsWithoutOpenTelemetry(@TempDir Path directory) throws Exception {
         recordInNewTopic("untraced");
         Path source = Files.writeString(

@@ -118,6 +118,7 @@ class TenantIsolationTest {
     }
 
     @Test
+    @Tag("full")
     void smallBatchesThatDecompressToAMillionRecords() throws Exception {
         eve.admin().createTopic("eve.tiny", 1, 1);
         RecordBatchBuilder batch = new RecordBatchBuilder(16 << 20);
@@ -244,6 +245,7 @@ class TenantIsolationTest {
     }
 
     @Test
+    @Tag("full")
     void takingEveryShareGroupAndRouteSlot() {
         MillraceClient greedy = newUser("greedy");
         List.of("greedy.from", "greedy.to", "bob.from", "bob.to")

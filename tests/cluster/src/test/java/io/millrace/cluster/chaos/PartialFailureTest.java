@@ -44,6 +44,7 @@ class PartialFailureTest {
     private static final List<Integer> BROKERS = List.of(1, 2, 3);
 
     @Test
+    @Tag("full")
     void fileRoundTripsWhileOneLinkIsCut(@TempDir Path directory) throws Exception {
         try (ProxiedCluster network = new ProxiedCluster(directory, 3, false, id -> "")) {
             ProcessCluster cluster = network.brokers();

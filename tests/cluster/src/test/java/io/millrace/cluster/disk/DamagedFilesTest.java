@@ -128,6 +128,7 @@ class DamagedFilesTest {
     }
 
     @Test
+    @Tag("full")
     void undamagedBrokerKeepsItsVote() throws Exception {
         assertThat(restartInTheWorstOrder(this::startEmbedded))
                 .as("the partitions that waited for broker 1")
@@ -153,6 +154,7 @@ class DamagedFilesTest {
 
     @ParameterizedTest
     @MethodSource("brokerCases")
+    @Tag("full")
     void damagedBrokerLosesNoRecord(Case each) throws Exception {
         each.damage().apply(each.kind(), cluster.dataOf(2), older);
         if (each.kind().name().startsWith("JOURNAL")) {

@@ -138,6 +138,7 @@ class DiskFaultTest {
     }
 
     @Test
+    @Tag("full")
     void fullDisksCanBeDrainedAndFreed() throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(
                 directory, 3, id -> "millrace { scheduler.cleanup-interval = 1 s, cleanup-interval = 1 s }")) {
@@ -201,6 +202,7 @@ class DiskFaultTest {
 
     /** The free bytes give no hint, and the journal cannot even be opened. */
     @Test
+    @Tag("full")
     void brokerStartsOnceItsDiskHasInodes() throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 1, id -> "")) {
             cluster.startAll();

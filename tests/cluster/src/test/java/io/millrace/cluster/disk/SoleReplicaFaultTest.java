@@ -71,6 +71,7 @@ class SoleReplicaFaultTest {
     }
 
     @Test
+    @Tag("full")
     void shortenedLogWaitsUntilTheOperatorAcceptsTheLoss() throws Exception {
         cluster.startAll();
         try (MillraceClient client = cluster.client();

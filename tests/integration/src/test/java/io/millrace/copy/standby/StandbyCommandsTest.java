@@ -41,6 +41,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("slow")
 @Timeout(300)
+@Tag("full")
 class StandbyCommandsTest {
     @RegisterExtension
     static final MillraceExtension EAST = new MillraceExtension(3, Map.of());

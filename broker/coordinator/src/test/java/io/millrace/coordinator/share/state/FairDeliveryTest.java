@@ -183,6 +183,7 @@ class FairDeliveryTest {
     @ParameterizedTest
     @CsvSource({"10,tenant,none", "160000,tenant,none", "1000,tenant,key", "1,'',none", "1,'',key"})
     @Tag("slow")
+    @Tag("full")
     void retriesWithALongBackoffHideNothing(int tenants, String fairnessKey, String ordering) {
         limits = ShareLimits.DEFAULT;
         produce(0, 160_000, i -> new Job(0, "t" + i % tenants, i + 1));

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("slow")
+@Tag("full")
 class ManyTopicsTest {
 
     private static final List<String> NAMES =
