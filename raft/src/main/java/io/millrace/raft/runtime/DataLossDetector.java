@@ -1,10 +1,13 @@
 package io.millrace.raft.runtime;
 
+import io.millrace.raft.log.table.LossMark;
 import io.millrace.raft.membership.Configuration;
 import io.millrace.raft.message.HardState;
 import io.millrace.raft.model.LogPosition;
+import io.millrace.raft.model.NodeId;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.LongSupplier;
 
 /**
@@ -27,6 +30,9 @@ import java.util.function.LongSupplier;
  * crash between the two steps.
  */
 final class DataLossDetector {
+    static final String ACCEPT_LOSS_REMEDY = "To continue with the intact part, stop the broker, keep a copy of"
+            + " its data directory, and run 'millrace log accept-loss DATA_DIR'";
+
     /** The state in which the log was found. */
     enum LogState {
         NEVER_CREATED,
@@ -63,7 +69,79 @@ final class DataLossDetector {
         }
     }
 
+    /** How a member starts. Where a case has a {@code loss}, it tells an operator why the member has no vote. */
+    sealed interface Start {
+        /** The member starts with the journaled hard state. */
+        record Resume(Optional<String> loss) implements Start {}
+
+        /** The member journals this hard state, and then starts with it. */
+        record Replace(HardState hardState, Optional<String> loss) implements Start {}
+
+        /**
+         * The member reads the latest configuration from its log, and passes it to {@link #recoverFromLog}. The metadata
+         * lists it as the only replica, so no other member can readmit it. A replica that is still being copied would
+         * have an outdated configuration, but such a replica is never the only one.
+         */
+        record RecoverFromLog(HardState replacement) implements Start {}
+
+        /** The member cannot start without an operator. */
+        record Refuse(String problem) implements Start {}
+    }
+
     private DataLossDetector() {}
+
+    /**
+     * Decides how a member starts. If it has no log, it creates one after it has journaled its hard state.
+     *
+     * @param incarnations supplies a random incarnation
+     */
+    static Start decide(RaftGroup group, Found found, LossMark mark, LongSupplier incarnations) {
+        boolean isAlone = group.otherMembers() == 0;
+        if (isAlone && mark == LossMark.SUSPECTED) {
+            return new Start.Refuse(
+                    "its log may lack acknowledged entries, and there is no other replica. " + ACCEPT_LOSS_REMEDY);
+        }
+        Optional<HardState> replacement = replacementHardState(found, group.isBootstrapMember(), incarnations);
+        if (replacement.isEmpty()) {
+            return new Start.Resume(
+                    found.journal.recovering()
+                            ? Optional.of("it had not caught up when its broker stopped")
+                            : Optional.empty());
+        }
+        if (isAlone && (found.last.index() > 0 || found.logState == LogState.INCOMPLETE)) {
+            return new Start.RecoverFromLog(replacement.get());
+        }
+        if (isAlone) {
+            return new Start.Refuse("its log is missing, and there is no other replica to rebuild it from. To continue"
+                    + " without its records, see 'millrace recover --help'");
+        }
+        Optional<String> loss = describeLoss(found);
+        if (loss.isEmpty() && group.bootstrapMembership().isVoter(group.self())) {
+            loss = Optional.of("it has no local data");
+        }
+        return new Start.Replace(replacement.get(), loss);
+    }
+
+    /**
+     * Returns the hard state to journal after {@link Start.RecoverFromLog}.
+     *
+     * @param last the latest configuration in the log
+     */
+    static HardState recoverFromLog(RaftGroup group, HardState replacement, Configuration last) {
+        Set<NodeId> voters = last.membership().voters();
+        if (!voters.contains(group.self()) || voters.size() > 2) {
+            return replacement;
+        }
+        // The lost vote does not matter. Either there is no other voter, or there is one joining voter, which is needed
+        // for any quorum and remembers its own vote. However, this member may have been leader in the term after its
+        // last entry and sent that voter entries that it never flushed. So skip that term.
+        return new HardState(
+                replacement.term() + 1,
+                Optional.empty(),
+                last.membership().incarnationOf(group.self()),
+                false,
+                List.of(last));
+    }
 
     /** Describes the loss for an operator. Empty if there is no sign of one, as for a member that has no files yet. */
     static Optional<String> describeLoss(Found found) {

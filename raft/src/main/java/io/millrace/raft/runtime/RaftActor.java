@@ -19,31 +19,18 @@ import akka.persistence.typed.javadsl.EventSourcedBehavior;
 import akka.persistence.typed.javadsl.Recovery;
 import akka.persistence.typed.javadsl.RetentionCriteria;
 import akka.persistence.typed.javadsl.SignalHandler;
-import io.millrace.raft.log.LogCorruptedException;
-import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.SnapshotBuilder;
-import io.millrace.raft.log.redo.RedoLog;
-import io.millrace.raft.log.storage.DiskSpace;
-import io.millrace.raft.log.storage.Storage;
-import io.millrace.raft.log.table.LogBound;
 import io.millrace.raft.log.table.LossMark;
-import io.millrace.raft.log.table.RowKind;
 import io.millrace.raft.membership.Configuration;
 import io.millrace.raft.message.HardState;
 import io.millrace.raft.message.Message.PreVoteRequest;
 import io.millrace.raft.message.ReadOutcome;
-import io.millrace.raft.model.LogPosition;
-import io.millrace.raft.model.NodeId;
-import io.millrace.raft.runtime.DataLossDetector.LogState;
-import io.millrace.raft.snapshot.Snapshot;
+import io.millrace.raft.runtime.DataLossDetector.Start;
 import java.io.IOException;
 import java.security.SecureRandom;
-import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Random;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
@@ -72,12 +59,6 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         INSTANCE
     }
 
-    /** With fewer other members, the remaining ones do not form a quorum. */
-    private static final int REBUILD_PEERS_MIN = 2;
-
-    private static final String ACCEPT_LOSS_REMEDY = "To continue with the intact part, stop the broker, keep a copy of"
-            + " its data directory, and run 'millrace log accept-loss DATA_DIR'";
-
     private static final SecureRandom SECURE_RANDOM = new SecureRandom();
 
     private final ActorContext<RaftCommand> actor;
@@ -86,7 +67,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     private final RaftGroup group;
     private final RaftContext context;
     private final ActorRef<RaftEvent> owner;
-    private final DiskLogLocation location = new DiskLogLocation();
+    private final DiskLogLocation location;
     private final ActorRef<LogWriter.Command> writer;
 
     /** Null until the journal is replayed and the log is open. */
@@ -117,6 +98,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         this.group = group;
         this.context = context;
         this.owner = owner;
+        this.location = new DiskLogLocation(group, context);
         this.writer = actor.spawn(
                 LogWriter.create(
                         location,
@@ -126,81 +108,6 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
                 "log",
                 RaftContext.logDispatcher(group.id()));
         actor.watchWith(writer, WriterStopped.INSTANCE);
-    }
-
-    /** Used on the writer's thread. Quarantines a corrupted log if it can be rebuilt from other members. */
-    private final class DiskLogLocation implements LogWriter.LogLocation {
-        private volatile LossMark lossMark = LossMark.NONE;
-
-        @Override
-        public LogWriter.Event open() throws IOException {
-            bound().clearSummary();
-            Storage storage = context.disk().storageOf(group.id());
-            if (!SegmentedLog.exists(storage)) {
-                return new LogWriter.Absent(bound().hasEntries() ? LogState.MISSING : LogState.NEVER_CREATED);
-            }
-            try {
-                return open(storage, false);
-            } catch (IOException error) {
-                if (error instanceof LogCorruptedException && group.otherMembers() < REBUILD_PEERS_MIN) {
-                    return new LogWriter.Failed(
-                            "cannot open the log: " + error.getMessage() + " " + ACCEPT_LOSS_REMEDY, false);
-                } else if (LogCorruption.find(error).isEmpty() || group.otherMembers() < REBUILD_PEERS_MIN) {
-                    throw error;
-                }
-                actor.getSystem()
-                        .log()
-                        .error(
-                                "{} has a corrupted log; quarantining it and rebuilding from the other replicas",
-                                group.id(),
-                                error);
-                quarantine();
-                return new LogWriter.Absent(LogState.CORRUPTED);
-            }
-        }
-
-        @Override
-        public LogWriter.Opened create() throws IOException {
-            return open(context.disk().storageOf(group.id()), true);
-        }
-
-        private LogWriter.Opened open(Storage storage, boolean created) throws IOException {
-            // The metadata group must not queue behind records.
-            RedoLog.Handle redo = context.openLogs()
-                    .redoLog()
-                    .filter(any -> !group.id().isMetadata())
-                    .map(shared -> shared.handle(
-                            group.id().group(), () -> context.disk().space() == DiskSpace.NORMAL))
-                    .orElse(null);
-
-            SegmentedLog opened = SegmentedLog.openShared(storage, context.log(), group.offsets(), redo, bound());
-            try {
-                lossMark = LossMark.read(storage);
-                return new LogWriter.Opened(opened, created, opened.startSnapshot());
-            } catch (IOException | RuntimeException e) {
-                opened.close();
-                throw e;
-            }
-        }
-
-        private LogBound bound() {
-            return context.openLogs().boundOf(group.id());
-        }
-
-        @Override
-        public void deleteProducerSnapshots() throws IOException {
-            group.derivedFiles().deleteAll(context.disk().storageOf(group.id()));
-        }
-
-        @Override
-        public void clearLossMark() throws IOException {
-            LossMark.clear(context.disk().storageOf(group.id()));
-        }
-
-        @Override
-        public void quarantine() throws IOException {
-            context.disk().quarantine(group.id());
-        }
     }
 
     // Persistent state
@@ -324,7 +231,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         if (command instanceof FromLog fromLog && fromLog.event() instanceof LogWriter.Opened opened) {
             return onOpened(state, opened);
         } else if (command instanceof FromLog fromLog && fromLog.event() instanceof LogWriter.Absent absent) {
-            return checkForDataLoss(state, absent.found(), null);
+            return checkForDataLoss(state, absent, null);
         } else if (command instanceof ConfigurationRead read) {
             return recoverFromLog(read);
         } else if (command instanceof RaftCommand.Propose propose) {
@@ -357,59 +264,25 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
             start(state, opened);
             return Effect().none();
         }
-        if (location.lossMark == LossMark.NONE) {
-            return checkForDataLoss(state, LogState.PRESENT, opened);
-        } else if (location.lossMark == LossMark.SUSPECTED && group.otherMembers() == 0) {
-            return fail(new LogWriter.Failed(
-                    "its log may lack acknowledged entries, and there is no other replica. " + ACCEPT_LOSS_REMEDY,
-                    false));
-        }
-        return checkForDataLoss(state, LogState.INCOMPLETE, opened);
+        return checkForDataLoss(state, opened, opened);
     }
 
-    /** Starts with the journaled hard state, or with a replacement if data loss is detected. */
     private Effect<PersistedHardState, PersistedHardState> checkForDataLoss(
-            PersistedHardState state, LogState found, LogWriter.@Nullable Opened opened) {
-        LogPosition last = opened == null ? LogPosition.ZERO : opened.log().lastPosition();
-        Configuration atLogStart = Optional.ofNullable(opened)
-                .flatMap(LogWriter.Opened::start)
-                .map(Snapshot::configuration)
-                .orElse(Configuration.bootstrap(group.bootstrapMembership()));
-        DataLossDetector.Found onDisk =
-                new DataLossDetector.Found(state.toHardState(), journalLacksEvents(), found, last, atLogStart);
-        Optional<HardState> replacement = DataLossDetector.replacementHardState(
-                onDisk, group.isBootstrapMember(), () -> SECURE_RANDOM.nextLong() | 1);
-        if (replacement.isEmpty()) {
-            if (state.recovering()) {
-                reportDataLoss("it had not caught up when its broker stopped");
-            }
+            PersistedHardState state, LogWriter.Event log, LogWriter.@Nullable Opened opened) {
+        DataLossDetector.Found found = location.describe(state.toHardState(), lastSequenceNumber(actor), log);
+        Start start = DataLossDetector.decide(group, found, location.lossMark(), () -> SECURE_RANDOM.nextLong() | 1);
+        if (start instanceof Start.Resume resume) {
+            resume.loss().ifPresent(this::reportDataLoss);
             startOrCreateLog(state, opened);
-            return Effect().none();
+        } else if (start instanceof Start.Replace replace) {
+            replace.loss().ifPresent(this::reportDataLoss);
+            return persistAndStart(replace.hardState(), opened);
+        } else if (start instanceof Start.RecoverFromLog recover) {
+            readConfiguration(recover.replacement(), Objects.requireNonNull(opened));
+        } else {
+            return fail(new LogWriter.Failed(((Start.Refuse) start).problem(), false));
         }
-        if (group.otherMembers() == 0 && opened != null && (last.index() > 0 || found == LogState.INCOMPLETE)) {
-            readConfiguration(replacement.get(), opened);
-            return Effect().none();
-        }
-        if (group.otherMembers() == 0) {
-            return fail(new LogWriter.Failed(
-                    "its log is missing, and there is no other replica to rebuild it from. To continue without its records, see"
-                            + " 'millrace recover --help'",
-                    false));
-        }
-        Optional<String> loss = DataLossDetector.describeLoss(onDisk);
-        if (loss.isPresent() || group.bootstrapMembership().isVoter(group.self())) {
-            reportDataLoss(loss.orElse("it has no local data"));
-        }
-        return persistAndStart(replacement.get(), opened);
-    }
-
-    private boolean journalLacksEvents() {
-        return context.openLogs()
-                .table()
-                .map(table ->
-                        table.row(RowKind.JOURNAL, group.id().persistenceId()).get())
-                .filter(durable -> durable.position() > lastSequenceNumber(actor))
-                .isPresent();
+        return Effect().none();
     }
 
     private void reportDataLoss(String loss) {
@@ -435,11 +308,6 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         }
     }
 
-    /**
-     * Reads the group's configuration from the log. If the metadata lists this member as the only replica, no other
-     * member can readmit it, so it must recover its identity from its log. A replica that is still being copied would
-     * have an outdated configuration, but such a replica is never the only one.
-     */
     private void readConfiguration(HardState replacement, LogWriter.Opened opened) {
         SegmentedLog log = opened.log();
         CompletableFuture<Configuration> last = CompletableFuture.supplyAsync(
@@ -460,20 +328,10 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         if (last == null) {
             return fail(new LogWriter.Failed("has lost its journal and cannot read its log: " + read.failure(), false));
         }
-        Set<NodeId> voters = last.membership().voters();
-        if (!voters.contains(group.self()) || voters.size() > 2) {
-            return persistAndStart(read.replacement(), read.opened());
+        HardState recovered = DataLossDetector.recoverFromLog(group, read.replacement(), last);
+        if (!recovered.equals(read.replacement())) {
+            actor.getLog().warn("{} has lost its journal or its last entries; continuing with its log", group.id());
         }
-        // The lost vote does not matter. Either there is no other voter, or there is one joining voter, which is needed
-        // for any quorum and remembers its own vote. However, this member may have been leader in the term after its
-        // last entry and sent that voter entries that it never flushed. So skip that term.
-        actor.getLog().warn("{} has lost its journal or its last entries; continuing with its log", group.id());
-        HardState recovered = new HardState(
-                read.replacement().term() + 1,
-                Optional.empty(),
-                last.membership().incarnationOf(group.self()),
-                false,
-                List.of(last));
         return persistAndStart(recovered, read.opened());
     }
 
@@ -487,7 +345,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
                 (input, output) -> {});
         member = new RaftMember(environment, buffer, group, context, owner, writer, state, found);
         buffer.redeliverDeferred();
-        if (location.lossMark != LossMark.NONE && !state.recovering()) {
+        if (location.lossMark() != LossMark.NONE && !state.recovering()) {
             writer.tell(LogWriter.ClearLossMark.INSTANCE); // A recovering member does this when it has caught up.
         }
     }
