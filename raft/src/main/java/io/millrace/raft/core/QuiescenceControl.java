@@ -42,7 +42,8 @@ final class QuiescenceControl {
         return quiescence.isIdle(nowMillis)
                 && state.log().isCommittedAndDurable()
                 && !leadership.hasReads()
-                && leadership.areAllCaughtUpExcept(isMajorityReachable() ? unreachable : Set.of(), nowMillis)
+                && isMajorityReachable()
+                && leadership.areAllCaughtUpExcept(unreachable, nowMillis)
                 && !leadership.hasPendingChange(nowMillis)
                 && !leadership.isLogCorrupt()
                 && !leadership.isTransferring();

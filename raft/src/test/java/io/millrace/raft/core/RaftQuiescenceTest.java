@@ -333,6 +333,18 @@ class RaftQuiescenceTest {
             assertThat(harness.role()).isNotEqualTo(Role.LEADER);
         }
 
+        /** Waking resets the members' timeouts, so they look active when a short idle time ends. */
+        @Test
+        void leaderWithoutMajorityDoesNotQuiesceAgainBeforeItsQuorumCheck() {
+            RaftHarness harness = leader(3, SETTINGS.withQuiesceAfterMillis(SETTINGS.electionTimeoutMillisMin()), 1);
+            idleUntilQuiesced(harness, 2, 3);
+            harness.advanceClock(AN_HOUR);
+            harness.step(new Input.PeerUnreachable(node(3)));
+            harness.step(new Input.PeerUnreachable(node(2)));
+            runHeartbeats(harness, 30);
+            assertThat(harness.role()).isNotEqualTo(Role.LEADER);
+        }
+
         @Test
         void leaderQuiescesWithoutUnreachableMemberAndWakesOnItsReturn() {
             RaftHarness harness = leader(3, 1);
