@@ -123,6 +123,17 @@ final class ControllerDecisions {
         if (request instanceof ControllerCommand.UnregisterBroker unregister) {
             return reassignments.unregister(unregister, metadata, live);
         }
+        if (request instanceof ControllerCommand.DeclareBrokerLost declare) {
+            return declareLost(declare.brokerId(), metadata, live);
+        }
+        if (request instanceof ControllerCommand.StopPartitions stop) {
+            return submitIfSupported(
+                    new MetadataCommand.StopPartitions(metadata.controllerEpoch(), stop.partitions()), metadata);
+        }
+        if (request instanceof ControllerCommand.RecoverPartitions recover) {
+            return submitIfSupported(
+                    new MetadataCommand.RecoverPartitions(metadata.controllerEpoch(), recover.partitions()), metadata);
+        }
         if (request instanceof ControllerCommand.SetVoter set) {
             QuorumPlanner planner = quorumPlanner(metadata, live);
             return set.voter() ? planner.add(set.brokerId()) : planner.remove(set.brokerId());
@@ -399,6 +410,27 @@ final class ControllerDecisions {
                 request.clusterId(),
                 registered.map(BrokerRegistration::directoryId),
                 broker));
+    }
+
+    private static ControllerResult declareLost(int brokerId, ClusterMetadata metadata, LiveBrokers live) {
+        BrokerRegistration broker = metadata.brokers().get(brokerId);
+        if (broker == null) {
+            return new Respond(new ControllerReply.UnknownBroker(brokerId));
+        } else if (broker.declaredLost()) {
+            return new Respond(new ControllerReply.Changed(0, metadata.appliedIndex()));
+        } else if (live.contains(brokerId)) {
+            return new Respond(new ControllerReply.InvalidRequest(
+                    "broker " + brokerId + " is running, so it cannot be declared lost; stop it first"));
+        }
+        return new Submit(new MetadataCommand.RegisterBroker(
+                metadata.controllerEpoch(), metadata.clusterId(), Optional.of(broker.directoryId()), broker.asLost()));
+    }
+
+    /** A broker of an earlier release could not even decode these commands, so they must not reach the log. */
+    private static ControllerResult submitIfSupported(MetadataCommand recovery, ClusterMetadata metadata) {
+        return FeatureRange.refusalOfRecovery(metadata.featureLevel())
+                .<ControllerResult>map(problem -> new Respond(new ControllerReply.InvalidRequest(problem)))
+                .orElseGet(() -> new Submit(recovery));
     }
 
     private ControllerResult alterBrokerSettings(

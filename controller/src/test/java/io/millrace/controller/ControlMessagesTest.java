@@ -133,6 +133,10 @@ class ControlMessagesTest {
                 new ControllerCommand.SetReplicationFactor("orders", 3, false, true, 5_000, REPLY_TO),
                 new ControllerCommand.SetBrokerState(2, BrokerState.DRAINING, false, 5_000, REPLY_TO),
                 new ControllerCommand.UnregisterBroker(2, 5_000, REPLY_TO),
+                new ControllerCommand.DeclareBrokerLost(2, 5_000, REPLY_TO),
+                new ControllerCommand.StopPartitions(
+                        List.of(Samples.recovery(7, 0).stopped()), 5_000, REPLY_TO),
+                new ControllerCommand.RecoverPartitions(List.of(Samples.recovery(7, 0)), 5_000, REPLY_TO),
                 new ControllerCommand.UpgradeFeatures(2, 5_000, REPLY_TO),
                 new ControllerCommand.ChangeRole(ClusterRole.INITIAL, 5_000, REPLY_TO),
                 new ControllerCommand.SetOffsetGaps(

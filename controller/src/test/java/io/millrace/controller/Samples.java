@@ -9,6 +9,8 @@ import io.millrace.controller.metadata.Endpoint;
 import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.setting.Setting;
+import io.millrace.partition.replica.api.PartitionRecovery;
+import io.millrace.protocol.OffsetGaps;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -163,5 +165,17 @@ public final class Samples {
             result = apply(result, new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), racked));
         }
         return result;
+    }
+
+    /** Returns a recovery of partition 0 of the topic {@code orders} from broker 2, with a gap and a transaction. */
+    public static MetadataCommand.RecoveredPartition recovery(long topicId, int generation) {
+        var transaction = new PartitionRecovery.TransactionEnd(7, (short) 1, 8, 9, false);
+        var source = new PartitionRecovery.Source(2, 12, 3, 10, 1_700_000_000_000L, List.of(transaction));
+        return new MetadataCommand.RecoveredPartition(
+                new MetadataCommand.PartitionGeneration("orders", topicId, 0, generation),
+                new PartitionRecovery(
+                        generation + 1, false, 0, 1_000_003L * (generation + 1), 1_010, 5, Optional.of(source)),
+                List.of(1, 2),
+                Optional.of(new OffsetGaps.Gap(8, 1_011)));
     }
 }

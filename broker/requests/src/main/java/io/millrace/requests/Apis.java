@@ -56,6 +56,8 @@ import io.millrace.requests.produce.ProduceValidator;
 import io.millrace.requests.produce.ProducerIdApi;
 import io.millrace.requests.produce.SchemaValidator;
 import io.millrace.requests.produce.WriteServices;
+import io.millrace.requests.recovery.LogSurveyor;
+import io.millrace.requests.recovery.RecoveryApi;
 import io.millrace.requests.request.AccessControl;
 import io.millrace.requests.request.ExceptionMapper;
 import io.millrace.requests.request.RequestTimeouts;
@@ -102,6 +104,7 @@ public record Apis(
         TransactionApi transactions,
         AdminApi admin,
         ClusterAdminApi clusterAdmin,
+        RecoveryApi recovery,
         StalledWriteApi stalledWrites,
         ClusterApi cluster,
         InspectionApi inspection,
@@ -151,6 +154,7 @@ public record Apis(
             IntPredicate suspected,
             HealthService health,
             StatusExchange statuses,
+            LogSurveyor surveyor,
             DiskReport disk,
             BrokerTiering tiering,
             ResponseMemoryPool responseMemory,
@@ -333,6 +337,20 @@ public record Apis(
                         access, backend.topics(), backend.transactions(), backend.gateway(), leaders, timeouts),
                 admin,
                 clusterAdmin,
+                new RecoveryApi(
+                        access,
+                        backend.topics(),
+                        backend.controllerClient(),
+                        timeouts,
+                        new RecoveryApi.Services(
+                                backend.metadataReader(),
+                                backend.leaders(),
+                                backend.alive(),
+                                backend.inspection(),
+                                backend.surveyor(),
+                                backend.transactions().as(Owner.NONE),
+                                backend.tiering(),
+                                backend.gateway()::nowMillis)),
                 new StalledWriteApi(access, backend.topics(), backend.gateway(), backend.controllerClient(), timeouts),
                 cluster,
                 inspection,

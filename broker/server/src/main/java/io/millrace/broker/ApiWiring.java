@@ -10,6 +10,7 @@ import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.cluster.controller.LeaderTransferClient;
 import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.lifecycle.StoredReplicas;
 import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.node.security.authentication.ClusterAuthenticator;
 import io.millrace.node.security.tls.BrokerTls;
@@ -31,6 +32,7 @@ import io.millrace.requests.health.TieringHealth;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.metrics.BrokerGauges;
 import io.millrace.requests.metrics.StatusExchange;
+import io.millrace.requests.recovery.LogSurveyor;
 import io.millrace.requests.request.AccessControl;
 import java.time.Clock;
 import java.time.Instant;
@@ -110,6 +112,11 @@ final class ApiWiring {
                         .current()
                         .brokers()
                         .size()),
+                new LogSurveyor(
+                        context,
+                        settings.brokerId(),
+                        node.metadata::current,
+                        new StoredReplicas(node.replicas.registry())),
                 node.diskReport,
                 node.tiering,
                 responseMemory,

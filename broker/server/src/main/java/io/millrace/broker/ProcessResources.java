@@ -28,6 +28,7 @@ import io.millrace.requests.health.Readiness;
 import io.millrace.requests.metrics.BrokerMetrics;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 import java.util.Optional;
 
 /** What a broker opens before its actor system starts, and closes after that system has terminated. */
@@ -63,7 +64,10 @@ final class ProcessResources implements AutoCloseable {
         closers.push(dataDirectory::close);
         try {
             PortCheck.check(settings);
-            this.tiering = new BrokerTiering(settings, this::clusterId);
+            this.tiering = new BrokerTiering(settings, this::clusterId, () -> dataDirectory
+                    .cluster()
+                    .map(cluster -> cluster.identity().replacedClusterIds())
+                    .orElse(List.of()));
             closers.push(tiering::close);
             if (dataDirectory.clusterId().isEmpty()) { // A member of a cluster must also start during an outage.
                 tiering.requireWorkingStore();

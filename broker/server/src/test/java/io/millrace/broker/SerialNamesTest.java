@@ -50,6 +50,8 @@ class SerialNamesTest {
             partition.status passivation.reports raft.hard-state
             controller.change-security controller-reply.security-change-rejected status.request status.response
             controller.on-behalf-of controller-reply.not-authorized controller.change-role controller.set-offset-gaps
+            controller.declare-broker-lost controller.stop-partitions controller.recover-partitions
+            recovery.survey recovery.surveyed
             partition.seal partition.fenced partition.producer-state-full producer-memory.share
             """;
 

@@ -43,6 +43,7 @@ public final class BrokerCommands implements Callable<Integer> {
                 .addSubcommand(new Drain(console))
                 .addSubcommand(new Undrain(console))
                 .addSubcommand(new Decommission(console))
+                .addSubcommand(new DeclareLost(console))
                 .addSubcommand(ConfigCommands.commandLine(console));
     }
 
@@ -288,6 +289,29 @@ public final class BrokerCommands implements Callable<Integer> {
                 throw new CliException("broker " + broker
                         + " is a metadata voter, and no other broker can replace it; add a broker, or shrink the quorum with 'millrace cluster voters remove "
                         + broker + "'");
+            }
+        }
+    }
+
+    @Command(
+            name = "declare-lost",
+            mixinStandardHelpOptions = true,
+            description =
+                    "Declare that the data of stopped brokers is permanently lost, so that 'millrace cluster recover'"
+                            + " does not wait for them. If such a broker returns, its replicas must catch up before they vote.")
+    static final class DeclareLost extends ClientCommand {
+        @Parameters(paramLabel = "BROKER", arity = "1..*", description = "The ids of the brokers.")
+        private List<Integer> brokers = List.of();
+
+        DeclareLost(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            for (int broker : brokers) {
+                client.admin().declareBrokerLost(broker);
+                console.print("broker " + broker + " is declared lost\n");
             }
         }
     }

@@ -34,6 +34,7 @@ public final class ClusterCommand extends ClientCommand {
                 .addSubcommand(VoterCommands.commandLine(console))
                 .addSubcommand(FeaturesCommand.commandLine(console))
                 .addSubcommand(StalledWritesCommand.commandLine(console))
+                .addSubcommand(new RecoverPartitionsCommand(console))
                 .addSubcommand(new RebalanceLeaders(console))
                 .addSubcommand(new RebalanceReplicas(console));
     }

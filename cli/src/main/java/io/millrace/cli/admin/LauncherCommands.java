@@ -56,7 +56,7 @@ public final class LauncherCommands {
     @Command(
             name = "recover",
             description = "Form a new cluster from the data of the surviving brokers, after a majority of"
-                    + " replicas is lost. Stop them first, and run it with --data-dir DIR --all.")
+                    + " the metadata voters is lost. Stop them first, and run it with --data-dir DIR.")
     public static final class Recover extends LauncherCommand {}
 
     /** The command that runs the Raft simulator. */

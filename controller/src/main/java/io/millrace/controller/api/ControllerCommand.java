@@ -263,6 +263,26 @@ public sealed interface ControllerCommand extends JacksonSerializable {
     record UnregisterBroker(int brokerId, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {}
 
     /**
+     * Declares the data directory of a stopped broker lost. Replies: {@link ControllerReply.Changed},
+     * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.InvalidRequest},
+     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     */
+    @SerialName("controller.declare-broker-lost")
+    record DeclareBrokerLost(int brokerId, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {}
+
+    /** See {@link MetadataCommand.StopPartitions}. Replies: those of {@link UpgradeFeatures}. */
+    @SerialName("controller.stop-partitions")
+    record StopPartitions(
+            List<MetadataCommand.PartitionGeneration> partitions, long timeoutMillis, ActorRef<ControllerReply> replyTo)
+            implements Request {}
+
+    /** See {@link MetadataCommand.RecoverPartitions}. Replies: those of {@link UpgradeFeatures}. */
+    @SerialName("controller.recover-partitions")
+    record RecoverPartitions(
+            List<MetadataCommand.RecoveredPartition> partitions, long timeoutMillis, ActorRef<ControllerReply> replyTo)
+            implements Request {}
+
+    /**
      * Adds a broker to the metadata voters, or removes it. The reply comes when the new target is committed. Replies:
      * {@link ControllerReply.Changed}, {@link ControllerReply.UnknownBroker},
      * {@link ControllerReply.VoterChangeRejected}, {@link ControllerReply.Unavailable},

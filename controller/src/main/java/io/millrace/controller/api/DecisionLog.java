@@ -90,6 +90,15 @@ public final class DecisionLog {
         if (request instanceof ControllerCommand.UnregisterBroker unregister) {
             return "unregister broker " + unregister.brokerId();
         }
+        if (request instanceof ControllerCommand.DeclareBrokerLost declare) {
+            return "declare broker " + declare.brokerId() + " lost";
+        }
+        if (request instanceof ControllerCommand.StopPartitions stop) {
+            return "stop " + stop.partitions().size() + " partitions for a recovery";
+        }
+        if (request instanceof ControllerCommand.RecoverPartitions recover) {
+            return "recover " + recover.partitions().size() + " partitions from a lost majority";
+        }
         if (request instanceof ControllerCommand.SetVoter set) {
             return (set.voter() ? "add" : "remove") + " metadata voter " + set.brokerId();
         }

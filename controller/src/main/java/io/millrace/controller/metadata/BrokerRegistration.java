@@ -28,6 +28,9 @@ public record BrokerRegistration(
         List<ListenerEndpoint> listeners) {
     public static final double DEFAULT_CAPACITY = 1;
 
+    /** The directory id of a broker that was declared lost. No real directory has it. */
+    private static final String LOST_DIRECTORY = "lost";
+
     public BrokerRegistration {
         listeners = List.copyOf(listeners);
     }
@@ -41,6 +44,20 @@ public record BrokerRegistration(
     /** Creates a registration with the default capacity. */
     public BrokerRegistration(int brokerId, String directoryId, Endpoint client, Endpoint http, Optional<String> rack) {
         this(brokerId, directoryId, client, http, rack, DEFAULT_CAPACITY);
+    }
+
+    /** Returns whether an operator has declared the broker's data lost, and the broker has not registered since. */
+    public boolean declaredLost() {
+        return directoryId.equals(LOST_DIRECTORY);
+    }
+
+    /**
+     * Returns this registration without a data directory. If the directory returns after all, it counts as replaced, and
+     * its replicas do not vote. The feature levels become those of this build, so that they block no upgrade.
+     */
+    public BrokerRegistration asLost() {
+        return new BrokerRegistration(
+                brokerId, LOST_DIRECTORY, client, http, rack, capacity, FeatureRange.SUPPORTED, listeners);
     }
 
     /** Returns the address for the clients of a listener, or empty if this broker lacks that listener. */

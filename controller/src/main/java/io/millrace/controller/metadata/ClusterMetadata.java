@@ -155,12 +155,24 @@ public record ClusterMetadata(
         return appliedIndex / INDEXES_PER_RECOVERY;
     }
 
-    /** Returns the first metadata of the cluster that replaces this one in a disaster recovery. */
-    public ClusterMetadata recovered(
-            String newId, int voter, NavigableMap<String, TopicMetadata> newTopics, long index) {
+    /** Returns the {@link PartitionRecovery#generation} of a partition, or 0 if it does not exist. */
+    public int generationOf(String topic, int partition) {
+        return topic(topic)
+                .map(found -> found.recoveryOf(partition).generation())
+                .orElse(0);
+    }
+
+    /**
+     * Returns the first metadata of the cluster that replaces this one in a disaster recovery.
+     *
+     * @param survivors all other brokers are {@linkplain BrokerRegistration#declaredLost declared lost}
+     */
+    public ClusterMetadata recovered(String newId, int voter, Set<Integer> survivors, long index) {
+        NavigableMap<Integer, BrokerRegistration> after = new TreeMap<>(brokers);
+        after.replaceAll((id, broker) -> survivors.contains(id) ? broker : broker.asLost());
         return with(next -> {
             next.clusterId = Optional.of(newId);
-            next.topics = newTopics;
+            next.brokers = after;
             next.quorum = MetadataQuorum.of(Set.of(voter));
             next.appliedIndex = index;
         });
@@ -245,6 +257,12 @@ public record ClusterMetadata(
         }
         if (command instanceof MetadataCommand.CompleteReassignments complete) {
             return advanced.complete(complete);
+        }
+        if (command instanceof MetadataCommand.StopPartitions stop) {
+            return RecoveryRules.stop(advanced, stop);
+        }
+        if (command instanceof MetadataCommand.RecoverPartitions recover) {
+            return RecoveryRules.recover(advanced, recover);
         }
         if (command instanceof MetadataCommand.SetBrokerState set) {
             return advanced.setBrokerState(set);
@@ -598,7 +616,7 @@ public record ClusterMetadata(
                 : Optional.empty();
     }
 
-    private Optional<String> validateAssignment(int partition, List<Integer> replicas) {
+    Optional<String> validateAssignment(int partition, List<Integer> replicas) {
         if (replicas.isEmpty()) {
             return Optional.of("partition " + partition + " needs a replica");
         }
@@ -616,7 +634,7 @@ public record ClusterMetadata(
         return withChanged(List.of(topic));
     }
 
-    private ClusterMetadata withChanged(List<TopicMetadata> changed) {
+    ClusterMetadata withChanged(List<TopicMetadata> changed) {
         InheritedSettings defaults = inheritedSettings();
         TreePMap<String, TopicMetadata> after = sharedTopics();
         for (TopicMetadata topic : changed) {
@@ -658,7 +676,7 @@ public record ClusterMetadata(
         return with(next -> next.security = after);
     }
 
-    private Applied reject(MetadataResult rejection) {
+    Applied reject(MetadataResult rejection) {
         return new Applied(this, rejection);
     }
 

@@ -10,8 +10,19 @@ public record FeatureRange(int min, int max) {
     /** The level before the first metadata entry. Replay depends on it, so it must never change. */
     public static final int INITIAL_LEVEL = 1;
 
+    /** The level from which partitions can be recovered while the cluster runs. */
+    private static final int PARTITION_RECOVERY_LEVEL = 5;
+
     /** The levels that this build supports. */
-    public static final FeatureRange SUPPORTED = new FeatureRange(4, 4);
+    public static final FeatureRange SUPPORTED = new FeatureRange(4, 5);
+
+    /** Returns why a cluster at this level cannot recover partitions, or empty if it can. */
+    public static Optional<String> refusalOfRecovery(int level) {
+        return level >= PARTITION_RECOVERY_LEVEL
+                ? Optional.empty()
+                : Optional.of("the cluster has feature level " + level + ", but a recovery needs level "
+                        + PARTITION_RECOVERY_LEVEL + "; run 'millrace cluster features upgrade'");
+    }
 
     public boolean contains(int level) {
         return min <= level && level <= max;

@@ -1,5 +1,6 @@
 package io.millrace.controller.metadata;
 
+import io.millrace.partition.replica.api.PartitionRecovery;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.standby.ClusterRole;
 import java.util.Collections;
@@ -134,6 +135,44 @@ public sealed interface MetadataCommand {
      * @param index identifies the {@link Reassignment}; the report is ignored if a newer one has replaced it
      */
     record PartitionReassigned(String topic, long topicId, int partition, long index) {}
+
+    /**
+     * One generation of a partition. A command has no effect on a partition that has been deleted or recovered since.
+     *
+     * @param generation see {@link PartitionRecovery#generation}
+     */
+    record PartitionGeneration(String topic, long topicId, int partition, int generation) {}
+
+    /** The first step of a recovery from a lost majority: it stops all replicas, so that their logs can be compared. */
+    record StopPartitions(long epoch, List<PartitionGeneration> partitions) implements MetadataCommand {
+        public StopPartitions {
+            partitions = List.copyOf(partitions);
+        }
+    }
+
+    /** The second step of a recovery: it starts the next generation of stopped partitions. */
+    record RecoverPartitions(long epoch, List<RecoveredPartition> partitions) implements MetadataCommand {
+        public RecoverPartitions {
+            partitions = List.copyOf(partitions);
+        }
+    }
+
+    /**
+     * The next generation of one partition.
+     *
+     * @param recovery must have a source. Its index is ignored.
+     * @param target the brokers that should host the partition in the end, the preferred leader first
+     * @param gap the offsets that readers skip
+     */
+    record RecoveredPartition(
+            PartitionGeneration stopped,
+            PartitionRecovery recovery,
+            List<Integer> target,
+            Optional<OffsetGaps.Gap> gap) {
+        public RecoveredPartition {
+            target = List.copyOf(target);
+        }
+    }
 
     /** Sets a broker's administrative state. */
     record SetBrokerState(long epoch, int brokerId, BrokerState state) implements MetadataCommand {}

@@ -1,5 +1,6 @@
 package io.millrace.controller.metadata;
 
+import io.millrace.partition.replica.api.PartitionRecovery;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Iterator;
@@ -49,10 +50,19 @@ public final class MetadataInvariants {
         check(broken, after.partitionCount() >= before.partitionCount(), "a topic keeps its partitions");
         for (int i = 0; i < Math.min(before.partitionCount(), after.partitionCount()); i++) {
             List<Integer> replicas = after.replicas(i);
+            PartitionRecovery old = before.recoveryOf(i);
+            PartitionRecovery recovery = after.recoveryOf(i);
+            int generations = recovery.generation() - old.generation();
             check(
                     broken,
-                    replicas.equals(before.replicas(i)) || replicas.equals(before.targetReplicas(i)),
+                    replicas.equals(before.replicas(i))
+                            || replicas.equals(before.targetReplicas(i))
+                            || generations == 1,
                     "replicas change only to the target of a reassignment");
+            check(
+                    broken,
+                    generations == 0 || (generations == 1 && old.stopped() && recovery.term() > old.term()),
+                    "only a stopped partition starts its next generation, in a later term");
             check(
                     broken,
                     after.bootstrapReplicas(i).equals(before.bootstrapReplicas(i)),

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
+import io.millrace.partition.replica.api.PartitionRecovery;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.TopicName;
 import java.util.ArrayList;
@@ -18,6 +19,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A topic and the placement of its partitions.
@@ -32,6 +34,7 @@ import java.util.stream.IntStream;
  * @param reassignments the latest reassignment of each partition that has ever had one, by partition number
  * @param owner the principal whose fair share the partitions count for, or empty
  * @param gaps the offset gaps of the partitions that have any, by partition number
+ * @param recoveries the state of the partitions that have ever been stopped for a recovery, by partition number
  * @param effectiveSettings the overrides with the {@link InheritedSettings}. It is not stored, and is complete only in
  *     a topic that {@link ClusterMetadata} has returned.
  */
@@ -46,6 +49,7 @@ public record TopicMetadata(
         NavigableMap<Integer, Reassignment> reassignments,
         String owner,
         @JsonInclude(JsonInclude.Include.NON_EMPTY) NavigableMap<Integer, OffsetGaps> gaps,
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) NavigableMap<Integer, PartitionRecovery> recoveries,
         @JsonIgnore NavigableMap<String, String> effectiveSettings) {
 
     public TopicMetadata {
@@ -56,9 +60,15 @@ public record TopicMetadata(
                 : Collections.unmodifiableNavigableMap(new TreeMap<>(effectiveSettings));
         expansions = Collections.unmodifiableNavigableMap(new TreeMap<>(expansions));
         reassignments = Collections.unmodifiableNavigableMap(new TreeMap<>(reassignments));
-        gaps = gaps == null || gaps.isEmpty()
+        gaps = sparseCopyOf(gaps);
+        recoveries = sparseCopyOf(recoveries);
+    }
+
+    /** Most of these maps are empty, and share one instance. A message of an earlier release can lack one. */
+    private static <V> NavigableMap<Integer, V> sparseCopyOf(@Nullable NavigableMap<Integer, V> byPartition) {
+        return byPartition == null || byPartition.isEmpty()
                 ? Collections.emptyNavigableMap()
-                : Collections.unmodifiableNavigableMap(new TreeMap<>(gaps));
+                : Collections.unmodifiableNavigableMap(new TreeMap<>(byPartition));
     }
 
     /** Creates a topic that inherits no settings. */
@@ -73,11 +83,24 @@ public record TopicMetadata(
             @JsonProperty("expansions") NavigableMap<Integer, Long> expansions,
             @JsonProperty("reassignments") NavigableMap<Integer, Reassignment> reassignments,
             @JsonProperty("owner") String owner,
-            @JsonProperty("gaps") NavigableMap<Integer, OffsetGaps> gaps) {
-        this(name, id, uuid, replicationFactor, partitions, settings, expansions, reassignments, owner, gaps, settings);
+            @JsonProperty("gaps") NavigableMap<Integer, OffsetGaps> gaps,
+            @JsonProperty("recoveries") NavigableMap<Integer, PartitionRecovery> recoveries) {
+        this(
+                name,
+                id,
+                uuid,
+                replicationFactor,
+                partitions,
+                settings,
+                expansions,
+                reassignments,
+                owner,
+                gaps,
+                recoveries,
+                settings);
     }
 
-    /** Creates a topic without offset gaps. */
+    /** Creates a topic without offset gaps or recoveries. */
     public TopicMetadata(
             String name,
             long id,
@@ -98,6 +121,7 @@ public record TopicMetadata(
                 expansions,
                 reassignments,
                 owner,
+                Collections.emptyNavigableMap(),
                 Collections.emptyNavigableMap());
     }
 
@@ -117,6 +141,7 @@ public record TopicMetadata(
                         reassignments,
                         owner,
                         gaps,
+                        recoveries,
                         all);
     }
 
@@ -159,16 +184,31 @@ public record TopicMetadata(
                 newExpansions,
                 reassignments,
                 newOwner.isEmpty() ? owner : newOwner,
-                gaps);
+                gaps,
+                recoveries);
     }
 
     public TopicMetadata withGaps(NavigableMap<Integer, OffsetGaps> newGaps) {
         return new TopicMetadata(
-                name, id, uuid, replicationFactor, partitions, settings, expansions, reassignments, owner, newGaps);
+                name,
+                id,
+                uuid,
+                replicationFactor,
+                partitions,
+                settings,
+                expansions,
+                reassignments,
+                owner,
+                newGaps,
+                recoveries);
     }
 
     public OffsetGaps gapsOf(int partition) {
         return gaps.getOrDefault(partition, OffsetGaps.NONE);
+    }
+
+    public PartitionRecovery recoveryOf(int partition) {
+        return recoveries.getOrDefault(partition, PartitionRecovery.NONE);
     }
 
     /** Returns the index of the log entry that created this partition. */
@@ -225,12 +265,20 @@ public record TopicMetadata(
 
     /**
      * Returns the number of in-sync replicas that a write needs. As in Kafka, it is at most the number of replicas. Those
-     * that a reassignment adds or removes do not count, so that it never blocks writes.
+     * that a reassignment adds or removes do not count, so that it never blocks writes. Those that are rebuilt after a
+     * recovery do count, because they were lost.
      */
     public int minInSyncReplicas(int partition, int configured) {
-        return Math.min(
-                configured,
-                Math.min(replicas(partition).size(), targetReplicas(partition).size()));
+        int needed = Math.min(configured, targetReplicas(partition).size());
+        return isRebuilding(partition)
+                ? needed
+                : Math.min(needed, replicas(partition).size());
+    }
+
+    /** Returns whether a recovered partition is still restoring the replicas that it has lost. */
+    public boolean isRebuilding(int partition) {
+        return recoveryOf(partition).source().isPresent()
+                && targetReplicas(partition).size() > 1;
     }
 
     /** Returns the replication factor that APIs report: the smallest number of replicas that any partition has now. */
@@ -277,6 +325,14 @@ public record TopicMetadata(
                         .isPresent();
     }
 
+    /** Returns the brokers for which {@link #hasReplicaOn} is true. */
+    public NavigableSet<Integer> brokersWithReplica(int partition) {
+        NavigableSet<Integer> brokers = new TreeSet<>(replicas(partition));
+        brokers.addAll(targetReplicas(partition));
+        reassignment(partition).ifPresent(known -> brokers.addAll(known.supersededTargets()));
+        return brokers;
+    }
+
     /**
      * Returns the brokers that the partition's group was bootstrapped on, the original preferred leader first. They
      * never change.
@@ -301,7 +357,7 @@ public record TopicMetadata(
                             former(current, known, requested.target())));
         }
         return new TopicMetadata(
-                name, id, uuid, replicationFactor, partitions, settings, expansions, after, owner, gaps);
+                name, id, uuid, replicationFactor, partitions, settings, expansions, after, owner, gaps, recoveries);
     }
 
     /**
@@ -323,8 +379,10 @@ public record TopicMetadata(
     TopicMetadata withReassignmentsCompleted(Set<Integer> completed) {
         List<List<Integer>> moved = new ArrayList<>(partitions);
         NavigableMap<Integer, Reassignment> after = new TreeMap<>(reassignments);
+        NavigableMap<Integer, PartitionRecovery> recovered = new TreeMap<>(recoveries);
         int factor = replicationFactor;
         for (int partition : completed) {
+            recovered.computeIfPresent(partition, (number, recovery) -> recovery.withoutSource());
             Reassignment done = reassignment(partition).orElseThrow();
             List<Integer> target = done.target().orElseThrow();
             moved.set(partition, target);
@@ -335,6 +393,43 @@ public record TopicMetadata(
                 factor = target.size();
             }
         }
-        return new TopicMetadata(name, id, uuid, factor, moved, settings, expansions, after, owner, gaps);
+        return new TopicMetadata(name, id, uuid, factor, moved, settings, expansions, after, owner, gaps, recovered);
+    }
+
+    /** Returns a copy in which these partitions are stopped for a recovery. */
+    TopicMetadata withStopped(List<MetadataCommand.PartitionGeneration> stopped) {
+        NavigableMap<Integer, PartitionRecovery> after = new TreeMap<>(recoveries);
+        stopped.forEach(
+                it -> after.put(it.partition(), recoveryOf(it.partition()).asStopped()));
+        return new TopicMetadata(
+                name, id, uuid, replicationFactor, partitions, settings, expansions, reassignments, owner, gaps, after);
+    }
+
+    /**
+     * Returns a copy in which each of these partitions has its source as its only replica. An ordinary reassignment then
+     * restores the others.
+     *
+     * @param index the index of the log entry with the change
+     */
+    TopicMetadata withRecovered(List<MetadataCommand.RecoveredPartition> recovered, long index) {
+        List<List<Integer>> replicas = new ArrayList<>(partitions);
+        NavigableMap<Integer, Reassignment> rebuilds = new TreeMap<>(reassignments);
+        NavigableMap<Integer, OffsetGaps> newGaps = new TreeMap<>(gaps);
+        NavigableMap<Integer, PartitionRecovery> after = new TreeMap<>(recoveries);
+        for (MetadataCommand.RecoveredPartition it : recovered) {
+            int partition = it.stopped().partition();
+            replicas.set(partition, List.of(it.recovery().source().orElseThrow().brokerId()));
+            rebuilds.put(
+                    partition,
+                    new Reassignment(
+                            bootstrapReplicas(partition),
+                            Optional.of(it.target()),
+                            ReassignmentCause.REQUESTED,
+                            index));
+            it.gap().ifPresent(gap -> newGaps.put(partition, gapsOf(partition).endingWith(gap.from(), gap.until())));
+            after.put(partition, it.recovery().withIndex(index));
+        }
+        return new TopicMetadata(
+                name, id, uuid, replicationFactor, replicas, settings, expansions, rebuilds, owner, newGaps, after);
     }
 }

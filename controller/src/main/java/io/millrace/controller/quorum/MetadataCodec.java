@@ -66,6 +66,8 @@ public final class MetadataCodec {
             Map.entry("allocate-producer-ids", MetadataCommand.AllocateProducerIds.class),
             Map.entry("reassign-partitions", MetadataCommand.ReassignPartitions.class),
             Map.entry("complete-reassignments", MetadataCommand.CompleteReassignments.class),
+            Map.entry("stop-partitions", MetadataCommand.StopPartitions.class),
+            Map.entry("recover-partitions", MetadataCommand.RecoverPartitions.class),
             Map.entry("set-broker-state", MetadataCommand.SetBrokerState.class),
             Map.entry("unregister-broker", MetadataCommand.UnregisterBroker.class),
             Map.entry("set-broker-settings", MetadataCommand.SetBrokerSettings.class),
@@ -270,7 +272,9 @@ public final class MetadataCodec {
             JsonNode topic = PART.readTree(parser);
             addAbsentOwner(topic);
             if (topic instanceof ObjectNode fields) {
-                fields.putIfAbsent("gaps", JSON.createObjectNode()); // omitted if it is empty
+                // These are omitted if they are empty.
+                fields.putIfAbsent("gaps", JSON.createObjectNode());
+                fields.putIfAbsent("recoveries", JSON.createObjectNode());
             }
             topics.putPOJO(name, JSON.treeToValue(topic, TopicMetadata.class));
         }

@@ -98,6 +98,9 @@ class ClusterMetadataTest {
                         new MetadataCommand.SetOffsetGaps(
                                 1, "orders", 5, new TreeMap<>(Map.of(0, OffsetGaps.NONE.endingWith(10, 1_010)))),
                         new MetadataCommand.UpgradeFeatures(1, 1),
+                        new MetadataCommand.StopPartitions(
+                                1, List.of(Samples.recovery(5, 0).stopped())),
+                        new MetadataCommand.RecoverPartitions(1, List.of(Samples.recovery(5, 0))),
                         new MetadataCommand.ChangeRole(
                                 1,
                                 ClusterRole.INITIAL

@@ -105,7 +105,9 @@ class MetadataCodecTest {
                             .withPeer(new ClusterRole.Peer("east", "e:9092"))),
             new MetadataCommand.StartGeneration(3, -7),
             new MetadataCommand.DownMembers(4, -7, List.of(8L, 9L)),
-            new MetadataCommand.BootstrapFeatureLevel(1, 2, ofLevelOne(Samples.broker(1))));
+            new MetadataCommand.BootstrapFeatureLevel(1, 2, ofLevelOne(Samples.broker(1))),
+            new MetadataCommand.StopPartitions(5, List.of(new MetadataCommand.PartitionGeneration("orders", 7, 0, 0))),
+            new MetadataCommand.RecoverPartitions(5, List.of(Samples.recovery(7, 0))));
 
     @Test
     void commandFormatMatchesTheGoldenFile() throws IOException {

@@ -24,6 +24,7 @@ import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.model.RaftSettings;
 import io.millrace.raft.model.Role;
+import io.millrace.raft.routing.GroupKey;
 import io.millrace.raft.routing.MemberId;
 import io.millrace.raft.routing.MemberRouter;
 import io.millrace.raft.routing.TestMemberId;
@@ -42,8 +43,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -130,8 +134,14 @@ class MetadataScaleTest {
         for (int i = 1; i <= topicCount; i++) {
             topics.put("topic-" + i, new TopicMetadata("topic-" + i, i, new UUID(1, i), 3, assignment));
         }
-        ClusterMetadata metadata =
-                Samples.cluster(IntStream.rangeClosed(1, BROKERS).toArray()).recovered("c", 1, topics, topicCount);
+        ClusterMetadata metadata = new ClusterMetadata(
+                Optional.of("c"),
+                1,
+                OptionalInt.of(1),
+                Samples.cluster(IntStream.rangeClosed(1, BROKERS).toArray()).brokers(),
+                new TreeSet<>(),
+                topics,
+                topicCount);
 
         Payload state = MetadataCodec.encodeState(metadata);
 
@@ -174,7 +184,7 @@ class MetadataScaleTest {
 
     private final class Network implements MemberRouter {
         @Override
-        public void sendRaftMessage(MemberId to, Message message) {
+        public void sendRaftMessage(MemberId to, GroupKey address, Message message) {
             if (message instanceof Message.InstallSnapshot install) {
                 largestChunkBytes.accumulateAndGet(install.chunk().sizeBytes(), Math::max);
             }

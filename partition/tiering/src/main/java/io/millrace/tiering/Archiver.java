@@ -111,9 +111,18 @@ public final class Archiver {
         // If all uploaded records are deleted, the round starts from an empty manifest without reading the old one.
         // An operator can therefore recover from a damaged manifest by deleting its records.
         boolean discardsAll = base != null && round.logStartOffset() >= base.endOffset();
-        RemoteManifest previous = base == null
-                ? initial(partition, round.generation())
-                : discardsAll ? empty(partition) : committedOrRebuilt(partition, base, round.generation());
+        // A recovered log can lack the pointers to the latest uploads, and their records too.
+        boolean adopts =
+                (base == null ? 0 : base.endOffset()) < partition.recovery().uploadedEndOffset();
+        boolean continues = base != null && !adopts;
+        RemoteManifest previous;
+        if (adopts) {
+            previous = adopted(partition, round.generation());
+        } else if (base == null) {
+            previous = initial(partition, round.generation());
+        } else {
+            previous = discardsAll ? empty(partition) : committedOrRebuilt(partition, base, round.generation());
+        }
         ManifestEditor editor = new ManifestEditor(reader, previous);
         editor.discard(round.discarded());
         editor.applyRetention(round);
@@ -125,11 +134,11 @@ public final class Archiver {
                 && initial(partition, round.generation()).startOffset() > previous.startOffset()) {
             throw new IOException("the retention of the source topic has deleted a page during the restore");
         }
-        long restoredEnd = base == null ? previous.endOffset() : base.restoredEndOffset();
-        if (base != null) {
+        long restoredEnd = base != null && continues ? base.restoredEndOffset() : previous.endOffset();
+        if (continues) {
             copyOldestRestoredObject(partition, round, editor, restoredEnd);
         }
-        if (base != null && editor.endOffset() < round.uploadEndOffset()) {
+        if (continues && editor.endOffset() < round.uploadEndOffset()) {
             DataObjectWriter writer = new DataObjectWriter(editor.endOffset(), round.objectBytes());
             NavigableSet<Integer> schemaIds = new TreeSet<>();
             Set<UUID> guids = new HashSet<>();
@@ -377,10 +386,34 @@ public final class Archiver {
     }
 
     /**
+     * Returns the partition's latest manifest, in its own directory or else in that of a replaced cluster. That manifest
+     * may never have been committed, but it lists only committed records.
+     */
+    public Optional<RemoteManifest> latest(RemotePartition partition) throws IOException {
+        Optional<RemoteManifest> found = reader.latestOrSalvagedManifest(partition.directory());
+        for (String earlier : partition.recovery().earlierTopicDirectories()) {
+            if (found.isEmpty()) {
+                found = reader.latestOrSalvagedManifest(ObjectKeys.partitionDirectory(earlier, partition.partition()));
+            }
+        }
+        return found;
+    }
+
+    private RemoteManifest adopted(RemotePartition partition, Generation generation) throws IOException {
+        long endOffset = partition.recovery().uploadedEndOffset();
+        RemoteManifest manifest = latest(partition)
+                .filter(found -> found.endOffset() >= endOffset)
+                .orElseThrow(() ->
+                        new IOException(store.urlOf(partition.directory()) + " no longer has the records up to offset "
+                                + endOffset + ", which it had when the partition was recovered"));
+        return manifest.topic().partitions() == 0 ? withPages(partition, manifest, generation) : manifest;
+    }
+
+    /**
      * Returns the manifest that a committed pointer refers to.
      *
-     * <p>After a disaster recovery (docs/design/recovery.md#disaster-recovery), the pointer can name a manifest in the
-     * old cluster's directory. The old leader may have replaced and deleted that manifest before it was lost. This
+     * <p>After a recovery (docs/design/recovery.md#tiered-partitions), the pointer can name a manifest of an earlier
+     * cluster or generation. The old leader may have replaced and deleted that manifest before it was lost. This
      * method then uses the latest manifest in that directory, which describes the same records, and cuts it off at the
      * pointer's end offset.
      */
@@ -388,7 +421,8 @@ public final class Archiver {
         try {
             return reader.manifest(pointer.key());
         } catch (DamagedObjectException e) {
-            if (pointer.key().startsWith(partition.directory())) {
+            if (pointer.key().startsWith(partition.directory())
+                    && pointer.generation().term() >= partition.recovery().term()) {
                 throw e;
             }
             RemoteManifest successor = reader.latestManifest(ObjectKeys.directoryOfManifest(pointer.key()))

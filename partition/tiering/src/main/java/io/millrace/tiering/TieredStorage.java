@@ -136,6 +136,12 @@ public final class TieredStorage implements Closeable {
         return submit(background, task);
     }
 
+    /** Returns the end offset of a partition's latest manifest, or 0 if it has none. */
+    public CompletionStage<Long> uploadedEndOffset(RemotePartition partition) {
+        return inBackground(
+                () -> archiver.latest(partition).map(RemoteManifest::endOffset).orElse(0L));
+    }
+
     /** Returns the number of reads and searches that have failed or timed out. */
     public long failedReads() {
         return reads.failures.sum();

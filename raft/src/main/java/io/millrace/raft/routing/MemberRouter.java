@@ -5,8 +5,12 @@ import java.util.OptionalLong;
 
 /** A router of Raft messages to members on any broker. Implementations are thread-safe and do not block. */
 public interface MemberRouter {
-    /** Sends a message. It is dropped, never queued, if the member's broker is not alive. */
-    void sendRaftMessage(MemberId to, Message message);
+    /**
+     * Sends a message. It is dropped, never queued, if the member's broker is not alive.
+     *
+     * @param address the key of the group, in the sender's generation
+     */
+    void sendRaftMessage(MemberId to, GroupKey address, Message message);
 
     /** Returns whether the broker is alive, according to the peer connections. */
     boolean isReachable(int brokerId);

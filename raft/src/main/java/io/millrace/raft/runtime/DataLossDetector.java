@@ -97,9 +97,24 @@ final class DataLossDetector {
      */
     static Start decide(RaftGroup group, Found found, LossMark mark, LongSupplier incarnations) {
         boolean isAlone = group.otherMembers() == 0;
+        GroupRecovery recovery = group.recovery();
+        if (found.journal.term() < recovery.term() && found.last.term() <= recovery.term()) {
+            // This is the first start in a new generation. Nothing in the journal applies to it.
+            if (recovery.takeover().isPresent() && found.last.term() == recovery.term()) {
+                HardState lost = HardState.recovering(recovery.term(), Optional.empty(), recovery.term());
+                return new Start.Replace(
+                        recoverFromLog(group, lost, recovery.firstConfiguration(group.self())), Optional.empty());
+            } else if (!isAlone) {
+                return new Start.Replace(
+                        HardState.recovering(recovery.term(), Optional.empty(), incarnations.getAsLong()),
+                        Optional.empty());
+            }
+        }
         if (isAlone && mark == LossMark.SUSPECTED) {
-            return new Start.Refuse(
-                    "its log may lack acknowledged entries, and there is no other replica. " + ACCEPT_LOSS_REMEDY);
+            return new Start.Refuse("its log may lack acknowledged entries, and there is no other replica. "
+                    + (group.id().isMetadata()
+                            ? ACCEPT_LOSS_REMEDY
+                            : "To continue with it, run 'millrace cluster recover'"));
         }
         Optional<HardState> replacement = replacementHardState(found, group.isBootstrapMember(), incarnations);
         if (replacement.isEmpty()) {
@@ -113,7 +128,7 @@ final class DataLossDetector {
         }
         if (isAlone) {
             return new Start.Refuse("its log is missing, and there is no other replica to rebuild it from. To continue"
-                    + " without its records, see 'millrace recover --help'");
+                    + " without its records, run 'millrace cluster recover'");
         }
         Optional<String> loss = describeLoss(found);
         if (loss.isEmpty() && group.bootstrapMembership().isVoter(group.self())) {

@@ -71,6 +71,11 @@ final class DiskLogLocation implements LogWriter.LogLocation {
     @Override
     public LogWriter.Event open() throws IOException {
         bound().clearSummary();
+        if (!enterGeneration()) {
+            return new LogWriter.Failed(
+                    "its log no longer has the entries that the recovery chose; run 'millrace cluster recover' again",
+                    false);
+        }
         Storage storage = context.disk().storageOf(group.id());
         if (!SegmentedLog.exists(storage)) {
             return new LogWriter.Absent(bound().hasEntries() ? LogState.MISSING : LogState.NEVER_CREATED);
@@ -94,9 +99,84 @@ final class DiskLogLocation implements LogWriter.LogLocation {
         }
     }
 
+    /**
+     * Takes over a log of an earlier generation, or sets it aside. An empty file then records the generation, because a
+     * log that is being rebuilt has only old terms too. The steps are repeated after a crash.
+     *
+     * @return false if the log lacks entries that the takeover needs
+     */
+    private boolean enterGeneration() throws IOException {
+        GroupRecovery recovery = group.recovery();
+        if (hasGenerationMark()) {
+            return true;
+        }
+        long recordedTerm = bound().lastTerm();
+        LogPosition last = lastPositionOrQuarantine();
+        LogPosition kept = recovery.takeover().map(GroupRecovery.Takeover::last).orElse(LogPosition.ZERO);
+        // A later term shows that this member has already run in this generation, and has lost only the mark or its
+        // log.
+        if (Math.max(recordedTerm, last.term()) <= recovery.term()) {
+            if (!last.isAtLeastAsUpToDateAs(kept)) {
+                return false;
+            } else if (kept.index() == 0 && last.index() > 0) {
+                LOG.warn("Setting the log of {} aside, because its partition was recovered without it", group.id());
+                quarantine();
+            }
+            if (recovery.takeover().isPresent()) {
+                takeOver(kept);
+            }
+        }
+        lossMark = LossMark.NONE; // It is read again with the log.
+        markGeneration();
+        return true;
+    }
+
+    private boolean hasGenerationMark() throws IOException {
+        return group.recovery().generation() == 0 || storage().list().contains(generationMark());
+    }
+
+    private void markGeneration() throws IOException {
+        if (!hasGenerationMark()) {
+            storage().create(generationMark()).close();
+            storage().syncDirectory();
+        }
+    }
+
+    private String generationMark() {
+        return "generation-" + group.recovery().term();
+    }
+
+    private LogPosition lastPositionOrQuarantine() throws IOException {
+        if (!SegmentedLog.exists(storage())) {
+            return LogPosition.ZERO;
+        }
+        try (SegmentedLog log = open(storage(), false).log()) {
+            return log.lastPosition();
+        } catch (LogCorruptedException e) {
+            LOG.error("{} has a corrupted log; quarantining it", group.id(), e);
+            quarantine();
+            return LogPosition.ZERO;
+        }
+    }
+
+    private void takeOver(LogPosition kept) throws IOException {
+        LOG.warn("{} continues after entry {} as the only voter of its recovered partition", group.id(), kept.index());
+        try (SegmentedLog log = open(storage(), false).log()) {
+            log.truncateFrom(kept.index() + 1);
+            log.append(group.recovery().firstEntries(group.self()));
+            log.sync();
+        }
+        clearLossMark(); // The operator has accepted that this log may be incomplete.
+    }
+
+    private Storage storage() throws IOException {
+        return context.disk().storageOf(group.id());
+    }
+
     @Override
     public LogWriter.Opened create() throws IOException {
-        return open(context.disk().storageOf(group.id()), true);
+        markGeneration();
+        return open(storage(), true);
     }
 
     private LogWriter.Opened open(Storage storage, boolean created) throws IOException {

@@ -5,6 +5,7 @@ import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Payload;
+import io.millrace.raft.routing.GroupKey;
 import io.millrace.raft.routing.MemberId;
 import io.millrace.raft.snapshot.StateMachine;
 import java.io.IOException;
@@ -22,6 +23,7 @@ import java.util.function.Supplier;
  * @param stateMachines creates empty state machines for building snapshots
  * @param recordsUseReserve tests whether the payload of a {@code DATA} entry may use the disk reserve
  * @param onCatchUp runs on the member's thread whenever it has sent or received a part of what a lagging member lacks
+ * @param recovery the latest recovery of the group from a lost majority
  */
 public record RaftGroup(
         MemberId id,
@@ -32,7 +34,8 @@ public record RaftGroup(
         Supplier<StateMachine> stateMachines,
         DerivedFiles derivedFiles,
         Predicate<Payload> recordsUseReserve,
-        Runnable onCatchUp) {
+        Runnable onCatchUp,
+        GroupRecovery recovery) {
 
     /** The files that the owner of the group computes from the log and keeps in the log's directory. */
     @FunctionalInterface
@@ -58,7 +61,13 @@ public record RaftGroup(
                 stateMachines,
                 storage -> {},
                 records -> false,
-                () -> {});
+                () -> {},
+                GroupRecovery.NONE);
+    }
+
+    /** Returns the address of the group in the frames between brokers. */
+    GroupKey address() {
+        return id.groupKey().inGeneration(recovery.generation());
     }
 
     NodeId self() {

@@ -189,7 +189,7 @@ final class RaftMember {
                 self.tell(new RaftCommand.ReachabilityChanged(brokerId, reachable));
             }
         };
-        context.connections().register(group.id().groupKey(), receiver);
+        context.connections().register(group.address(), receiver);
         this.electionPermit = new ElectionPermit(
                 context.electionLimiter()
                         .newTicket(group.id().groupKey(), () -> self.tell(ElectionPermit.Granted.INSTANCE)),
@@ -231,7 +231,7 @@ final class RaftMember {
     }
 
     void stop() {
-        context.connections().unregister(group.id().groupKey(), receiver);
+        context.connections().unregister(group.address(), receiver);
         electionPermit.release();
 
         reportQuiesced(false);
@@ -691,7 +691,7 @@ final class RaftMember {
     }
 
     private void send(Message message) {
-        context.peers().sendRaftMessage(group.id().on(message.to().value()), message);
+        context.peers().sendRaftMessage(group.id().on(message.to().value()), group.address(), message);
     }
 
     private void updateCachedLog(Output out) {

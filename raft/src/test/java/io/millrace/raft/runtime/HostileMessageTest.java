@@ -269,7 +269,7 @@ class HostileMessageTest {
         public void unregister(GroupKey group, FrameReceiver member) {}
 
         @Override
-        public void sendRaftMessage(MemberId to, Message message) {}
+        public void sendRaftMessage(MemberId to, GroupKey address, Message message) {}
 
         @Override
         public boolean isReachable(int brokerId) {

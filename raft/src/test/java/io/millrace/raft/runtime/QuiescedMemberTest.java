@@ -246,7 +246,7 @@ class QuiescedMemberTest {
 
     private final class ProbeRouter implements MemberRouter {
         @Override
-        public void sendRaftMessage(MemberId to, Message message) {
+        public void sendRaftMessage(MemberId to, GroupKey address, Message message) {
             others.getRef().tell(message);
         }
 

@@ -34,6 +34,7 @@ import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.model.RaftSettings;
 import io.millrace.raft.model.Role;
+import io.millrace.raft.routing.GroupKey;
 import io.millrace.raft.routing.MemberId;
 import io.millrace.raft.routing.MemberRouter;
 import io.millrace.raft.routing.TestMemberId;
@@ -611,7 +612,7 @@ class RaftActorTest {
     /** A router that sends the messages for all other members to one probe. */
     private record ProbeRouter(ActorRef<Message> probe) implements MemberRouter {
         @Override
-        public void sendRaftMessage(MemberId to, Message message) {
+        public void sendRaftMessage(MemberId to, GroupKey address, Message message) {
             probe.tell(message);
         }
 

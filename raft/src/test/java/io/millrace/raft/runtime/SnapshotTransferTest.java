@@ -21,6 +21,7 @@ import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.model.RaftSettings;
 import io.millrace.raft.model.Role;
+import io.millrace.raft.routing.GroupKey;
 import io.millrace.raft.routing.MemberId;
 import io.millrace.raft.routing.MemberRouter;
 import io.millrace.raft.routing.TestMemberId;
@@ -200,7 +201,7 @@ class SnapshotTransferTest {
 
     private final class Network implements MemberRouter {
         @Override
-        public void sendRaftMessage(MemberId to, Message message) {
+        public void sendRaftMessage(MemberId to, GroupKey address, Message message) {
             ActorRef<RaftCommand> member = members.get(to.brokerId());
             if (member != null && !loses(message)) {
                 member.tell(new RaftCommand.Deliver(message));

@@ -234,7 +234,7 @@ final class RunningReplica implements MemberHarness.Simulator {
 
     private final class Peers implements MemberRouter, PeerTransport {
         @Override
-        public void sendRaftMessage(MemberId to, Message message) {
+        public void sendRaftMessage(MemberId to, GroupKey address, Message message) {
             if (survivesCrashPoint()) {
                 send(message);
             }

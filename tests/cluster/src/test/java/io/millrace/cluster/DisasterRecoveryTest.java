@@ -45,7 +45,7 @@ class DisasterRecoveryTest {
             admin(cluster, "topic create orders --partitions 1 --replication-factor 3");
             produce(cluster, "orders --from-json", "{" + RECORD);
             awaitReplicas(cluster, 3, "orders", 0);
-            assertThat(cluster.run("recover", "--data-dir", cluster.dataOf(3).toString(), "--all")
+            assertThat(cluster.run("recover", "--data-dir", cluster.dataOf(3).toString())
                             .err())
                     .contains("in use");
             cluster.stop(3);
@@ -56,13 +56,14 @@ class DisasterRecoveryTest {
 
             assertThat(tool(cluster, "log dump " + replicaOf(cluster, 3, "orders")))
                     .isEqualTo("{\"offset\":0," + RECORD + "\n");
-            assertThat(recover(cluster, "--all", 3)).contains("orders:0 from broker 3: any records from offset 1 on");
+            assertThat(recover(cluster, "", 3)).contains("Lost:      [1, 2]");
             cluster.start(3);
             for (int old : List.of(1, 2)) {
                 assertFenced(cluster, old);
                 cluster.killAndWipe(old);
             }
             cluster.awaitReady(3);
+            assertThat(cluster.recoverPartitions()).contains("orders:0 from broker 3: any records from offset 1 on");
             produce(cluster, "orders", "new");
             assertThat(admin(cluster, "consume orders --until-end --partition 0 --offset 3"))
                     .as("a consumer that had read the lost records")
@@ -106,16 +107,17 @@ class DisasterRecoveryTest {
             assertThat(admin(cluster, "consume orders --until-end --group g")).hasLineCount(5);
             cluster.killAll();
 
-            String options = "--all --partition orders:4 --allow-empty --reports";
+            String options = " --reports";
             for (int id : List.of(1, 2)) {
                 Path report = directory.resolve("report-" + id);
                 tool(cluster, "recover --data-dir " + cluster.dataOf(id) + " --write-report " + report);
                 options += " " + report;
             }
-            assertThat(recover(cluster, options, 1, 2))
-                    .contains("orders:1 from broker 1", "orders:2 from broker 2", "orders:3 has no intact replica")
-                    .doesNotContain("orders:0");
+            recover(cluster, options, 1, 2);
             cluster.startAll(List.of(1, 2));
+            assertThat(cluster.recoverPartitions("--allow-empty"))
+                    .contains("orders:1 from broker 1", "orders:2 from broker 2", "orders:3 has no usable log")
+                    .doesNotContain("orders:0", "orders:4");
             assertThat(admin(cluster, "consume orders --until-end").lines())
                     .containsExactlyInAnyOrder("old0", "old1", "old2", "old4");
 
@@ -152,26 +154,34 @@ class DisasterRecoveryTest {
             cluster.stop(1);
             List<Path> stale = List.of(replicaOf(cluster, 1, "source"), replicaOf(cluster, 1, "__routes"));
             for (Path log : stale) {
-                Path copy = Files.createDirectory(directory.resolve(log.getFileName()));
-                for (String file : FileStorage.in(log).list()) {
-                    Files.copy(log.resolve(file), copy.resolve(file));
-                }
+                copyFiles(log, directory.resolve(log.getFileName()));
             }
             cluster.startAll();
             assertDelivered(cluster, " --delay 1s", "lost");
             assertDelivered(cluster, "", "also lost");
             cluster.stop(1);
-            for (Path log : stale) {
-                FileStorage.move(directory.resolve(log.getFileName()), log);
-            }
 
+            // The second recovery starts from a log that is older than the first one.
             for (int recovery = 1; recovery <= 2; recovery++) {
-                recover(cluster, "--partition source,__routes,__scheduler,__scheduler_payloads,__shares,__groups", 1);
+                for (Path log : stale) {
+                    FileStorage.delete(log);
+                    copyFiles(directory.resolve(log.getFileName()), log);
+                }
                 cluster.startAll();
+                Await.untilAsserted(() ->
+                        assertThat(admin(cluster, "cluster recover")).contains("source:0 from", "__routes:0 from"));
+                cluster.recoverPartitions();
                 assertDelivered(cluster, "", "new" + recovery);
                 assertDelivered(cluster, " --delay 1s", "delayed" + recovery);
                 cluster.stop(1);
             }
+        }
+    }
+
+    private static void copyFiles(Path from, Path to) throws IOException {
+        Files.createDirectory(to);
+        for (String file : FileStorage.in(from).list()) {
+            Files.copy(from.resolve(file), to.resolve(file));
         }
     }
 
@@ -185,7 +195,7 @@ class DisasterRecoveryTest {
 
     /** Applies the first survivor's dry run on all survivors, and returns its output. */
     private static String recover(ProcessCluster cluster, String options, int... survivors) throws Exception {
-        String command = "recover " + options + " --data-dir ";
+        String command = "recover" + options + " --data-dir ";
         String plan = tool(cluster, command + cluster.dataOf(survivors[0])).strip();
         for (int id : survivors) {
             tool(cluster, command + cluster.dataOf(id) + plan.substring(plan.lastIndexOf(" --confirm")));

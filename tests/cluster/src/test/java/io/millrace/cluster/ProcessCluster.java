@@ -6,6 +6,7 @@ import io.millrace.cli.Commands;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.TlsSettings;
+import io.millrace.cluster.disk.WrongDisk;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
@@ -24,7 +25,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -423,11 +423,7 @@ public final class ProcessCluster implements AutoCloseable {
     /** Kills a broker and empties its data directory, which may be a mount point. */
     public void killAndWipe(int id) throws IOException, InterruptedException {
         kill(id);
-        try (Stream<Path> files = Files.walk(dataOf(id))) {
-            for (Path file : files.skip(1).sorted(Comparator.reverseOrder()).toList()) {
-                Files.delete(file);
-            }
-        }
+        WrongDisk.deleteContents(dataOf(id));
     }
 
     /** Returns everything that a broker has logged so far, across restarts. */
@@ -600,5 +596,26 @@ public final class ProcessCluster implements AutoCloseable {
             process.destroyForcibly();
         }
         layout.close();
+    }
+
+    /** Runs {@code millrace cluster recover} and confirms its plan. Returns the output of the confirmation. */
+    public String recoverPartitions(String... options) {
+        List<String> command = new ArrayList<>(List.of("cluster", "recover"));
+        command.addAll(List.of(options));
+        // A plan changes while replicas are still opening, and its code is then refused.
+        return Await.untilReturned(() -> {
+            Result plan = administer(command.toArray(String[]::new));
+            int code = plan.out().lastIndexOf(" --confirm ");
+            Result result = code < 0 || plan.exitCode() != 0 || plan.out().contains("can elect a leader")
+                    ? plan
+                    : administer(Stream.concat(
+                                    command.stream(),
+                                    Stream.of(plan.out().substring(code).strip().split(" ", -1)))
+                            .toArray(String[]::new));
+            if (result.exitCode() != 0 || !result.out().contains("\nRecovered ")) {
+                throw new AssertionError("the recovery has not completed: " + result);
+            }
+            return result.out();
+        });
     }
 }

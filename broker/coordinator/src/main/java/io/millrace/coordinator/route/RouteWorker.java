@@ -31,6 +31,7 @@ import io.millrace.node.security.quota.Quotas;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
@@ -273,12 +274,14 @@ public final class RouteWorker {
 
     /** Fails if a record is left out. It exceeds the request size, so it cannot become a dead letter either. */
     private CompletableFuture<Void> write(Owner payer, WriteId id, PartitionKey target, List<StoredRecord> records) {
-        return producer.write(payer, id, target, records).toCompletableFuture().thenAccept(write -> {
-            if (write.status() == WriteResult.Status.TOPIC_DELETED) {
-                throw new TopicError.UnknownTopic("id " + target.topicId()).asException();
-            } else if (write.status() == WriteResult.Status.REJECTED) {
-                throw new RequestError.PolicyViolation(write.reason()).asException();
-            }
-        });
+        return producer.write(payer, producer.ofCoordinator(TopicName.ROUTES, 0, id), target, records)
+                .toCompletableFuture()
+                .thenAccept(write -> {
+                    if (write.status() == WriteResult.Status.TOPIC_DELETED) {
+                        throw new TopicError.UnknownTopic("id " + target.topicId()).asException();
+                    } else if (write.status() == WriteResult.Status.REJECTED) {
+                        throw new RequestError.PolicyViolation(write.reason()).asException();
+                    }
+                });
     }
 }

@@ -66,7 +66,7 @@ public final class SchedulerEffects {
             Owner owner = Owner.ofAccount(it.entries().get(0).getAccount());
             return CompletableFuture.completedFuture(it.entries())
                     .thenCompose(entries -> payloads.as(owner).read(partition, entries))
-                    .thenCompose(records -> write(owner, it, records))
+                    .thenCompose(records -> write(owner, partition, it, records))
                     .thenApply(Optional::of);
         } else if (effect instanceof SchedulerEffect.Copy it) {
             return payloads.as(Owner.NONE)
@@ -91,7 +91,7 @@ public final class SchedulerEffects {
     }
 
     private CompletionStage<Effect.Result> write(
-            Owner owner, SchedulerEffect.Write write, Map<Long, StoredRecord> records) {
+            Owner owner, int partition, SchedulerEffect.Write write, Map<Long, StoredRecord> records) {
         List<IndexEntry> entries = write.entries();
         Set<Long> missing = entries.stream()
                 .filter(entry -> !records.containsKey(entry.getId()))
@@ -104,7 +104,8 @@ public final class SchedulerEffects {
         IndexEntry first = entries.get(0);
         List<StoredRecord> messages =
                 entries.stream().map(IndexEntry::getId).map(records::get).toList();
-        WriteId id = new WriteId("scheduler/" + first.getTopicId(), write.number());
+        WriteId id = producer.ofCoordinator(
+                TopicName.SCHEDULER, partition, new WriteId("scheduler/" + first.getTopicId(), write.number()));
         // The topic's rules are not checked again. They can change, and all attempts must write the same messages.
         CompletionStage<WriteResult> written = needsDeadLetter(first)
                 ? writeDeadLetters(owner, id, entries, messages)

@@ -14,6 +14,7 @@ import io.millrace.node.capacity.PerOwner;
 import io.millrace.node.security.quota.RateQuota;
 import io.millrace.node.security.quota.Throttle;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.security.Principal;
 import java.util.ArrayList;
@@ -138,14 +139,18 @@ final class DeadLetterWriter {
                         effect.write().writer() + "/" + effect.topicId(),
                         effect.write().number());
         Owner payer = access.payer(effect.runAs());
-        return producer.write(payer, write, target, letters).thenApply(result -> {
-            if (result.status() != WriteResult.Status.WRITTEN) {
-                throw new ScopedFailure(
-                        result.rejected().isEmpty() ? ShareResult.FailureScope.TARGET : ShareResult.FailureScope.RECORD,
-                        "cannot write to " + effect.target(topic) + ": " + result.status() + " " + result.reason());
-            }
-            return lost;
-        });
+        return producer.write(payer, producer.ofCoordinator(TopicName.SHARES, effect.group(), write), target, letters)
+                .thenApply(result -> {
+                    if (result.status() != WriteResult.Status.WRITTEN) {
+                        throw new ScopedFailure(
+                                result.rejected().isEmpty()
+                                        ? ShareResult.FailureScope.TARGET
+                                        : ShareResult.FailureScope.RECORD,
+                                "cannot write to " + effect.target(topic) + ": " + result.status() + " "
+                                        + result.reason());
+                    }
+                    return lost;
+                });
     }
 
     static ShareResult failed(ShareEffect.WriteDeadLetters effect, Throwable cause) {

@@ -18,6 +18,7 @@ import io.millrace.node.error.ApiException;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.error.TransactionError;
 import io.millrace.node.routing.PartitionGateway;
+import io.millrace.partition.producer.OpenTransaction;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.TransactionDescription;
@@ -26,6 +27,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -224,6 +226,35 @@ public final class TransactionCoordinatorClient {
                         .mapToObj(i -> Collections.max(List.of(some.get(i), more.get(i))))
                         .toList()))
                 .orElseThrow());
+    }
+
+    /**
+     * Prepares one coordinator for the recovery of partitions.
+     *
+     * @param recovering the coordinator aborts its open transactions that include any of these
+     * @param open the transactions that have no marker in the surviving logs
+     * @return those of {@code open} that the coordinator has committed, and that had their epoch to themselves
+     */
+    public CompletionStage<List<OpenTransaction>> prepareRecovery(
+            TopicMetadata topic,
+            int partition,
+            SortedSet<PartitionKey> recovering,
+            List<OpenTransaction> open,
+            long deadlineMillis) {
+        var command = TransactionCommand.newBuilder();
+        var check = command.getCheckParticipationsBuilder()
+                .setRecovering(new Participants(recovering, Participants.NONE.groups()).toMessage());
+        open.forEach(it ->
+                check.addParticipationsBuilder().setProducerId(it.producerId()).setEpoch(it.epoch()));
+        return send(topic, partition, command.build(), CommandKind.READ, deadlineMillis)
+                .thenApply(reply -> {
+                    List<Participation.Status> statuses =
+                            expect(TypeCase.CHECKED, reply).getChecked().getStatusesList();
+                    return IntStream.range(0, open.size())
+                            .filter(i -> statuses.get(i) == Participation.Status.COMMITTED)
+                            .mapToObj(open::get)
+                            .toList();
+                });
     }
 
     /** Returns the id's partition of {@code __transactions}, and creates the topic first if necessary. */

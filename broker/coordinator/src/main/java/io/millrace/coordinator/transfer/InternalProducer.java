@@ -3,6 +3,7 @@ package io.millrace.coordinator.transfer;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.coordinator.runtime.CoordinatorClient;
 import io.millrace.coordinator.transfer.model.WriteId;
 import io.millrace.coordinator.transfer.model.WriteResult;
 import io.millrace.node.capacity.CapacityUsage;
@@ -92,6 +93,19 @@ public final class InternalProducer {
     private TargetRules rules(TopicMetadata topic, TopicSettings settings) {
         int limit = settings.messageBytesMax(messageBytesMax.getAsInt(), requestBytesMax);
         return new TargetRules(topic.partitionCount(), limit, settings.isCompacted());
+    }
+
+    /** Returns the identity under which the coordinator of this partition of an internal topic must {@link #write}. */
+    public WriteId ofCoordinator(String topic, int partition, WriteId id) {
+        return id.inGeneration(metadata.get().generationOf(topic, partition));
+    }
+
+    /** Like {@link #ofCoordinator(String, int, WriteId)}, for the coordinator of a key. */
+    public WriteId ofCoordinator(String topic, String key, WriteId id) {
+        return metadata.get()
+                .topic(topic)
+                .map(found -> ofCoordinator(topic, CoordinatorClient.partitionOf(key, found), id))
+                .orElse(id);
     }
 
     /**

@@ -1,6 +1,8 @@
 package io.millrace.node.lifecycle;
 
 import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.PartitionRecovery;
+import io.millrace.partition.replica.api.ReplicaSummary;
 import io.millrace.raft.model.IdleState;
 import java.util.List;
 import java.util.Optional;
@@ -12,13 +14,15 @@ import java.util.Optional;
  * @param isPreferredLeader whether the replica campaigns first if no summary names a leader
  * @param cleanupSettings the fingerprint of the settings for retention and compaction
  * @param reassignment the latest reassignment, which may have completed
+ * @param recovery the state of the recoveries from a lost majority
  */
 record Assignment(
         Kind kind,
         List<Integer> brokers,
         boolean isPreferredLeader,
         long cleanupSettings,
-        Optional<PartitionControl.Reassign> reassignment) {
+        Optional<PartitionControl.Reassign> reassignment,
+        PartitionRecovery recovery) {
     enum Kind {
         /** The only kind that passivates. */
         ORDINARY,
@@ -32,6 +36,11 @@ record Assignment(
 
     boolean mayPassivate() {
         return kind == Kind.ORDINARY;
+    }
+
+    /** Returns whether a stored summary is from the current generation. */
+    boolean isCurrent(ReplicaSummary summary) {
+        return summary.term() >= recovery.term();
     }
 
     /** Returns whether a summary with this state may stand in for the replica. */

@@ -72,6 +72,10 @@ final class AssignmentTracker {
         return topicOf(id).filter(topic -> hosts(topic, id.partition())).isPresent();
     }
 
+    int generationOf(ReplicaId id) {
+        return metadata.generationOf(id.topic(), id.partition());
+    }
+
     int replicaCount() {
         return replicaCount;
     }
@@ -166,9 +170,8 @@ final class AssignmentTracker {
                 cleanupSettings,
                 topic.reassignment(partition)
                         .map(latest -> new PartitionControl.Reassign(
-                                latest.index(),
-                                Set.copyOf(topic.targetReplicas(partition)),
-                                services.reassignments())));
+                                latest.index(), Set.copyOf(topic.targetReplicas(partition)), services.reassignments())),
+                topic.recoveryOf(partition));
     }
 
     /** Having no files means "never written" only for a first member whose data directory is older than the partition. */

@@ -12,8 +12,8 @@ sealed interface LifecycleState {
     /** The legal transitions. A replica whose actor dies goes to {@link Failed} from any state that has an actor. */
     Map<Class<?>, Set<Class<?>>> TRANSITIONS = Map.ofEntries(
             from(Absent.class, Closed.class, Passive.class, Deleting.class),
-            from(Closed.class, Starting.class, Deleting.class),
-            from(Passive.class, Starting.class, Deleting.class),
+            from(Closed.class, Starting.class, Suspended.class, Deleting.class),
+            from(Passive.class, Starting.class, Suspended.class, Deleting.class),
             from(Starting.class, Waking.class),
             from(Waking.class, Running.class, Stopping.class, Failed.class),
             from(Running.class, Idle.class, Draining.class, Passivating.class, Stopping.class, Failed.class),
@@ -21,7 +21,8 @@ sealed interface LifecycleState {
             from(Draining.class, Draining.class, Passivating.class, Stopping.class, Failed.class),
             from(Passivating.class, Passive.class, Running.class, Draining.class, Stopping.class, Failed.class),
             from(Stopping.class, Stopping.class, Closed.class, Failed.class),
-            from(Failed.class, Closed.class, Deleting.class),
+            from(Failed.class, Closed.class, Suspended.class, Deleting.class),
+            from(Suspended.class, Closed.class, Deleting.class),
             from(Deleting.class, Absent.class, Closed.class));
 
     /** The broker has no such replica. This is the first state and the last one. */
@@ -73,6 +74,18 @@ sealed interface LifecycleState {
         @Override
         public Optional<ReplicaFailure> failure() {
             return Optional.of(cause);
+        }
+    }
+
+    /** The replica must not run, because a recovery compares its log with those of the other replicas. */
+    record Suspended() implements LifecycleState {
+        private static final ReplicaFailure CAUSE = new ReplicaFailure(
+                ReplicaFailure.Kind.PERMANENT,
+                "it is stopped for a recovery; if that was interrupted, run 'millrace cluster recover' again");
+
+        @Override
+        public Optional<ReplicaFailure> failure() {
+            return Optional.of(CAUSE);
         }
     }
 

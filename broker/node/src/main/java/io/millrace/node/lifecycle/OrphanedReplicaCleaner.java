@@ -133,7 +133,9 @@ public final class OrphanedReplicaCleaner {
         long knownIndex =
                 reassignmentRow(replica).map(row -> row.get().position()).orElse(0L);
         // The name is compared too, because a cluster that has lost metadata gives the same ids to other topics.
+        // A replica that has missed a recovery may have the only copy of the records that were lost in it.
         return topicOf(replica)
+                        .filter(topic -> topic.recoveryOf(replica.partition()).index() <= knownIndex)
                         .flatMap(topic -> topic.reassignment(replica.partition()))
                         .filter(latest -> latest.index() >= knownIndex)
                         .isPresent()

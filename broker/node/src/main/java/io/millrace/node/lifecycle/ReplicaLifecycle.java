@@ -12,12 +12,14 @@ import io.millrace.node.lifecycle.LifecycleState.Passive;
 import io.millrace.node.lifecycle.LifecycleState.Running;
 import io.millrace.node.lifecycle.LifecycleState.Starting;
 import io.millrace.node.lifecycle.LifecycleState.Stopping;
+import io.millrace.node.lifecycle.LifecycleState.Suspended;
 import io.millrace.node.lifecycle.LifecycleState.Waking;
 import io.millrace.node.lifecycle.LifecycleState.WithActor;
 import io.millrace.partition.hosting.ReplicaFailure;
 import io.millrace.partition.hosting.ReplicaOwner;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.PartitionRecovery;
 import io.millrace.partition.replica.api.ReplicaSummary;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
@@ -55,7 +57,7 @@ final class ReplicaLifecycle {
     private static final long CHECK_MILLIS = 250;
 
     private static final Assignment UNASSIGNED =
-            new Assignment(Assignment.Kind.ORDINARY, List.of(), false, 0, Optional.empty());
+            new Assignment(Assignment.Kind.ORDINARY, List.of(), false, 0, Optional.empty(), PartitionRecovery.NONE);
 
     final ReplicaId id;
     private final LifecycleContext context;
@@ -64,6 +66,10 @@ final class ReplicaLifecycle {
     private LifecycleState state = new Absent();
     private Assignment assignment = UNASSIGNED;
     private boolean removed;
+
+    /** The generation of the current run or summary. */
+    private int generation;
+
     private TimerQueue.@Nullable Timer timer;
 
     /** The damage that was found while the replica was passive. */
@@ -103,7 +109,11 @@ final class ReplicaLifecycle {
         context.exchange.report(id, group.brokers());
         if (state instanceof Absent) {
             retryAtMillis = context.nowMillis + event.delayMillis();
-            transitionTo(event.stored().<LifecycleState>map(Passive::new).orElse(new Closed(StartReason.OPEN)));
+            generation = assignment.recovery().generation();
+            transitionTo(event.stored()
+                    .filter(assignment::isCurrent)
+                    .<LifecycleState>map(Passive::new)
+                    .orElse(new Closed(StartReason.OPEN)));
         } else if (!assignment.reassignment().equals(before.reassignment())) {
             assignment.reassignment().ifPresent(gate::onMessage);
         }
@@ -323,6 +333,11 @@ final class ReplicaLifecycle {
     private void decide() {
         if (removed) {
             whenRemoved();
+        } else if (state instanceof Suspended) {
+            whenSuspended();
+        } else if (assignment.recovery().stopped()
+                || generation != assignment.recovery().generation()) {
+            whenRecovering();
         } else if (state instanceof Passive passive) {
             whenPassive(passive.stored());
         } else if (state instanceof Closed closed) {
@@ -347,6 +362,24 @@ final class ReplicaLifecycle {
         } else if (!state.takesSlot() && !(state instanceof Deleting)) {
             transitionTo(new Deleting());
             context.effects.add(new LifecycleEffect.DeleteFiles(id));
+        }
+    }
+
+    /** A broker that has missed the first step of a recovery suspends the replica too, but only for a moment. */
+    private void whenRecovering() {
+        gate.withdrawClaim();
+        if (state instanceof WithActor && !(state instanceof Stopping)) {
+            stop(Optional.empty());
+        } else if (!state.takesSlot() && !(state instanceof Deleting)) {
+            transitionTo(new Suspended());
+        }
+    }
+
+    private void whenSuspended() {
+        if (!assignment.recovery().stopped()) {
+            generation = assignment.recovery().generation();
+            retryAtMillis = context.nowMillis;
+            transitionTo(new Closed(StartReason.OPEN));
         }
     }
 
@@ -454,7 +487,7 @@ final class ReplicaLifecycle {
         if (needsSlot()) {
             context.slots.onTransition(this, state, next);
         }
-        if (state instanceof Waking || next instanceof Deleting) {
+        if (state instanceof Waking || next instanceof Deleting || next instanceof Suspended) {
             context.queue.remove(id);
         }
         if (!reportOf(state).equals(reportOf(next))) {

@@ -289,7 +289,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
 
     private void onFrame(InboundFrame frame) {
         frame.release();
-        ReplicaAddress address = registry.addresses.get(frame.group());
+        ReplicaAddress address = registry.addresses.get(frame.group().inGeneration(0));
         Message message;
         try {
             message = frame.toRaftMessage();
@@ -297,7 +297,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
             frame.reject(String.valueOf(e.getMessage()));
             return;
         }
-        if (address != null) {
+        if (address != null && frame.group().generation() == assignments.generationOf(address.id)) {
             step(new LifecycleEvent.RaftMessageArrived(address.id, message));
         } else if (frame.group().isMetadata() && message instanceof Message.PreVoteRequest) {
             registry.resources

@@ -26,9 +26,11 @@ import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.cache.OpenLogs;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.storage.ReadOnlyStorage;
+import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.routing.GroupKey;
 import io.millrace.raft.transport.PeerId;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Iterator;
 import java.util.Map;
@@ -191,6 +193,17 @@ public final class ReplicaRegistry {
         }
         reportDamage(id, summary, Optional.empty());
         return Optional.empty();
+    }
+
+    /** Opens a replica's log without changing its files, or returns empty if it has none. Blocks. */
+    Optional<SegmentedLog> openForReading(ReplicaId id) throws IOException {
+        return Files.isDirectory(directory.resolve(id.group())) && SegmentedLog.exists(filesOf(id))
+                ? Optional.of(SegmentedLog.open(filesOf(id), resources.log(), OffsetReader.recordBatches()))
+                : Optional.empty();
+    }
+
+    Storage filesOf(ReplicaId id) throws IOException {
+        return new ReadOnlyStorage(directory.resolve(id.group()));
     }
 
     void reportDamage(ReplicaId id, ReplicaSummary summary, Optional<String> corruption) {

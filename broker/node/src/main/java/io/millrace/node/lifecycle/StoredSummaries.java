@@ -5,7 +5,6 @@ import io.millrace.partition.routing.ReplicaId;
 import io.millrace.raft.log.cache.OpenLogs;
 import io.millrace.raft.log.storage.FileStorage;
 import io.millrace.raft.log.table.LogBound;
-import io.millrace.raft.log.table.RowKind;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -40,10 +39,6 @@ final class StoredSummaries {
         if (directories.remove(id.group())) {
             return row.summary().flatMap(ReplicaSummary::fromBytes);
         }
-        boolean hasVoted = logs.table()
-                .filter(table ->
-                        table.row(RowKind.JOURNAL, id.persistenceId()).get().position() > 0)
-                .isPresent();
-        return row.hasEntries() || hasVoted ? Optional.empty() : ifNew.get();
+        return logs.hasTraceOf(id) ? Optional.empty() : ifNew.get();
     }
 }

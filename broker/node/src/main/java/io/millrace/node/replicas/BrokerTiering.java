@@ -1,5 +1,6 @@
 package io.millrace.node.replicas;
 
+import com.google.common.collect.Lists;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TieringRules;
@@ -14,6 +15,7 @@ import io.millrace.node.error.RequestError;
 import io.millrace.node.storage.StartupException;
 import io.millrace.objectstore.ObjectStore;
 import io.millrace.objectstore.ObjectStores;
+import io.millrace.partition.replica.api.PartitionRecovery;
 import io.millrace.partition.replica.api.RemoteStatus;
 import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.partition.routing.ReplicaId;
@@ -80,6 +82,7 @@ public final class BrokerTiering implements AutoCloseable {
 
     private final BrokerSettings settings;
     private final Supplier<String> clusterId;
+    private final Supplier<List<String>> replacedClusterIds;
     private final BrokerStore store;
     private final StoreCheck check;
     private final Semaphore searches = new Semaphore(SEARCHES_MAX);
@@ -99,7 +102,9 @@ public final class BrokerTiering implements AutoCloseable {
      *
      * @throws InvalidSettingsException if the store's URL is invalid
      */
-    public BrokerTiering(BrokerSettings settings, Supplier<String> clusterId) {
+    public BrokerTiering(
+            BrokerSettings settings, Supplier<String> clusterId, Supplier<List<String>> replacedClusterIds) {
+        this.replacedClusterIds = replacedClusterIds;
         this.settings = settings;
         this.clusterId = clusterId;
         Optional<String> url = settings.remoteStorage().url();
@@ -168,7 +173,7 @@ public final class BrokerTiering implements AutoCloseable {
                 Math.max(1, parsed.localLimit(TopicSetting.LOCAL_RETENTION_MS, total.maxAgeMillis())),
                 parsed.localLimit(TopicSetting.LOCAL_RETENTION_BYTES, total.maxBytes()));
         Optional<String> source = parsed.restoreSource().filter(any -> topic.createdAt(id.partition()) == topic.id());
-        var partition = new RemotePartition(directoryOf(topic), id.partition(), describe(topic, local, total), source);
+        RemotePartition partition = remotePartition(topic, id.partition(), describe(topic, local, total), source);
         return Optional.of(new TieringPolicy(
                 storage().logOf(id, partition),
                 local,
@@ -176,6 +181,26 @@ public final class BrokerTiering implements AutoCloseable {
                 parsed.segmentBytes().orElse(settings.log().segmentBytes()),
                 parsed.isUploadPaused(),
                 source.isPresent()));
+    }
+
+    private RemotePartition remotePartition(
+            TopicMetadata topic, int partition, RemoteManifest.Topic description, Optional<String> source) {
+        PartitionRecovery recovery = topic.recoveryOf(partition);
+        List<String> earlier = Lists.reverse(replacedClusterIds.get()).stream()
+                .map(cluster -> ObjectKeys.topicDirectory(cluster, topic.name(), topic.id(), topic.uuid()))
+                .toList();
+        return new RemotePartition(
+                directoryOf(topic),
+                partition,
+                description,
+                source,
+                new RemotePartition.Recovery(recovery.term(), recovery.uploadedEndOffset(), earlier));
+    }
+
+    /** Returns the offset after the last record of a tiered partition that is in the store, or 0. */
+    public CompletionStage<Long> uploadedEndOffset(TopicMetadata topic, int partition) {
+        var description = new RemoteManifest.Topic(topic.name(), topic.partitionCount(), new TreeMap<>());
+        return storage().uploadedEndOffset(remotePartition(topic, partition, description, Optional.empty()));
     }
 
     /**

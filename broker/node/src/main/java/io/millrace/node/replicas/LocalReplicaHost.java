@@ -30,6 +30,7 @@ import io.millrace.partition.replica.PartitionActor;
 import io.millrace.partition.replica.ReplicaSpec;
 import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionRecovery;
 import io.millrace.partition.replica.api.SegmentPolicy;
 import io.millrace.partition.routing.PeerRouter;
 import io.millrace.partition.routing.ReplicaId;
@@ -40,7 +41,10 @@ import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.log.Retention;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.membership.Membership;
+import io.millrace.raft.message.Message;
 import io.millrace.raft.model.NodeId;
+import io.millrace.raft.routing.GroupKey;
+import io.millrace.raft.routing.MemberId;
 import io.millrace.raft.runtime.RaftActor;
 import io.millrace.raft.runtime.RaftContext;
 import io.millrace.raft.runtime.RaftGroup;
@@ -140,10 +144,12 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
         return true;
     }
 
+    @Override
+    public void sendRaftMessage(MemberId to, GroupKey address, Message message) {
+        peers.send(to.brokerId(), address, RaftMessageCodec.toBuffers(message));
+    }
+
     private boolean sendToPeer(ReplicaId to, ReplicaMessage message) {
-        if (message instanceof ReplicaMessage.PeerMessage raft) {
-            return peers.send(to.brokerId(), to.groupKey(), RaftMessageCodec.toBuffers(raft.message()));
-        }
         PeerRoute route = peers.routes().get(to.brokerId());
         if (route == null || !(to.isMetadata() || liveness.isAlive(to.brokerId()))) {
             return false;
@@ -276,6 +282,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
     @Override
     public boolean isBootstrapMember(ReplicaId id, TopicMetadata topic) {
         return topic.bootstrapReplicas(id.partition()).contains(id.brokerId())
+                && topic.recoveryOf(id.partition()).generation() == 0
                 && topic.replicas(id.partition()).contains(id.brokerId())
                 && topic.createdAt(id.partition()) > directory.registeredAt();
     }
@@ -300,7 +307,13 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                 compaction(topicSettings),
                 new SegmentPolicy(topicSettings.segmentBytes(), topicSettings.number(TopicSetting.SEGMENT_MS)),
                 tiering.policyOf(id, topic, topicSettings, retention(topicSettings)),
-                topic.gapsOf(id.partition()));
+                topic.gapsOf(id.partition()),
+                recoveryFor(topic.recoveryOf(id.partition())));
+    }
+
+    /** A directory that has replaced the source's would start a second log in the same generation. */
+    private PartitionRecovery recoveryFor(PartitionRecovery recovery) {
+        return recovery.index() > directory.registeredAt() ? recovery : recovery.withoutSource();
     }
 
     private Retention retention(TopicSettings topic) {

@@ -9,6 +9,7 @@ import io.millrace.partition.hosting.ReplicaFailure;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.PartitionRecovery;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.partition.replica.api.ReplicaSummary;
@@ -396,7 +397,8 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
         long never = ReplicaSummary.NEVER;
         var summary =
                 new ReplicaSummary(new IdleState(LOG.last(), 2, BROKERS), 0, 5, 5, 0, 100, 0, never, never, never);
-        var assignment = new Assignment(Assignment.Kind.ORDINARY, BROKERS, false, 0, Optional.empty());
+        var assignment =
+                new Assignment(Assignment.Kind.ORDINARY, BROKERS, false, 0, Optional.empty(), PartitionRecovery.NONE);
         step(new LifecycleEvent.AssignmentsChanged(
                 List.of(), List.of(new LifecycleEvent.Assigned(id, assignment, Optional.of(summary), 0, false))));
         report(2, id, new MemberReport(MemberReport.Kind.IDLE_LEADER, LOG.last()), 0);
@@ -437,7 +439,11 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
 
     private void assign(ReplicaId id, Assignment.Kind kind, Optional<PartitionControl.Reassign> reassignment) {
         var assigned = new LifecycleEvent.Assigned(
-                id, new Assignment(kind, BROKERS, true, 0, reassignment), Optional.of(SUMMARY), 0, false);
+                id,
+                new Assignment(kind, BROKERS, true, 0, reassignment, PartitionRecovery.NONE),
+                Optional.of(SUMMARY),
+                0,
+                false);
         step(new LifecycleEvent.AssignmentsChanged(List.of(), List.of(assigned)));
     }
 

@@ -3,6 +3,7 @@ package io.millrace.node.lifecycle;
 import io.millrace.common.pacing.Backoff;
 import io.millrace.node.lifecycle.LifecycleClients.Operation;
 import io.millrace.partition.hosting.ReplicaFailure;
+import io.millrace.partition.replica.api.PartitionRecovery;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.sim.SimulatedBrokers;
 import io.millrace.raft.sim.ViolationSearch;
@@ -126,12 +127,13 @@ public final class LifecycleSimulation {
     private void changeAnything() {
         SimulatedTopic topic = cluster.anyOf(cluster.topics());
         int broker = cluster.anyOf(topic.brokers);
-        switch (random.nextInt(8)) {
+        switch (random.nextInt(9)) {
             case 0 -> cluster.setSpace(broker, cluster.anyOf(SHORTAGES));
             case 1, 2 -> cluster.setSpace(broker, DiskSpace.NORMAL);
             case 3 -> cluster.chooseSlots(broker);
             case 4 -> topic.cleanupSettings++;
             case 5 -> reassignAndCancel(topic);
+            case 6 -> stopAndRecover(topic);
             default -> cluster.nodes(List.of(broker)).forEach(node -> injectReplicaFault(node, topic));
         }
         cluster.metadataVersion++;
@@ -143,6 +145,18 @@ public final class LifecycleSimulation {
             topic.kind = Assignment.Kind.REASSIGNING;
             brokers.after(random.nextLong(5_000_000), () -> {
                 topic.kind = Assignment.Kind.ORDINARY;
+                cluster.metadataVersion++;
+            });
+        }
+    }
+
+    /** Only the lifecycle sees this recovery. All members keep their logs, and the generation has no term of its own. */
+    private void stopAndRecover(SimulatedTopic topic) {
+        if (!topic.recovery.stopped()) {
+            topic.recovery = topic.recovery.asStopped();
+            brokers.after(random.nextLong(2_000_000), () -> {
+                topic.recovery =
+                        new PartitionRecovery(topic.recovery.generation() + 1, false, 0, 0, 0, 0, Optional.empty());
                 cluster.metadataVersion++;
             });
         }

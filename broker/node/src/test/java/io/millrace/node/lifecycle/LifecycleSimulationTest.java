@@ -27,6 +27,8 @@ class LifecycleSimulationTest {
     /** These need a fault within a very short state. A replica is also never reassigned to a broker that it has left. */
     private static final Set<String> RARE_TRANSITIONS = Set.of(
             "Deleting to Closed",
+            "Failed to Suspended",
+            "Suspended to Deleting",
             "Draining to Failed",
             "Idle to Failed",
             "Idle to Stopping",

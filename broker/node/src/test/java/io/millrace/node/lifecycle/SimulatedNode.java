@@ -37,6 +37,7 @@ final class SimulatedNode implements SimulatedBrokers.BrokerProcess, LifecycleCo
     private final Map<SimulatedTopic, SimulatedRun> runs = new LinkedHashMap<>();
     private final Set<SimulatedTopic> assigned = new HashSet<>();
     private final Set<SimulatedTopic> deleting = new HashSet<>();
+    private final Set<SimulatedTopic> stopped = new HashSet<>();
     private final Map<Integer, SimulatedNode> peers = new TreeMap<>();
 
     /** When the failure detector will report each peer that has become silent. */
@@ -107,6 +108,8 @@ final class SimulatedNode implements SimulatedBrokers.BrokerProcess, LifecycleCo
                 removed.add(id);
             } else if (!topic.deleted && topic.brokers.contains(broker)) {
                 Optional<ReplicaSummary> stored = assigned.add(topic) ? attach(topic) : Optional.empty();
+                stopped.remove(topic);
+                Optional.of(topic).filter(it -> it.recovery.stopped()).ifPresent(stopped::add);
                 current.add(new LifecycleEvent.Assigned(
                         id, topic.assignmentOn(broker), stored, cluster.delayMicros(1_000) / 1_000, false));
             }
@@ -182,8 +185,8 @@ final class SimulatedNode implements SimulatedBrokers.BrokerProcess, LifecycleCo
     }
 
     private void step(LifecycleEvent event) {
-        if (event instanceof LifecycleEvent.Stopped stopped) {
-            runs.remove(cluster.topicOf(stopped.id()));
+        if (event instanceof LifecycleEvent.Stopped ended) {
+            runs.remove(cluster.topicOf(ended.id()));
         }
         List<LifecycleEffect> effects = core.step(nowMillis(), event);
         effects.forEach(this::perform);
@@ -273,6 +276,7 @@ final class SimulatedNode implements SimulatedBrokers.BrokerProcess, LifecycleCo
         cluster.check(runs.put(topic, run) == null, topic, "a replica has two runs");
         cluster.check(conditions.mayStart(), topic, "a replica starts before its shard");
         cluster.check(assigned.contains(topic) && !deleting.contains(topic), topic, "a deleted replica starts");
+        cluster.check(!stopped.contains(topic), topic, "a replica starts during a recovery");
         long taken = runs.keySet().stream()
                 .filter(it -> it.kind != Assignment.Kind.INTERNAL)
                 .count();

@@ -1,5 +1,6 @@
 package io.millrace.node.lifecycle;
 
+import io.millrace.partition.replica.api.PartitionRecovery;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.raft.sim.SimulatedGroup;
 import java.util.ArrayDeque;
@@ -28,6 +29,7 @@ final class SimulatedTopic {
     Assignment.Kind kind;
     long cleanupSettings;
     boolean deleted;
+    PartitionRecovery recovery = PartitionRecovery.NONE;
 
     private final ArrayDeque<Event> events = new ArrayDeque<>();
 
@@ -44,7 +46,7 @@ final class SimulatedTopic {
     }
 
     Assignment assignmentOn(int broker) {
-        return new Assignment(kind, brokers, brokers.get(0) == broker, cleanupSettings, Optional.empty());
+        return new Assignment(kind, brokers, brokers.get(0) == broker, cleanupSettings, Optional.empty(), recovery);
     }
 
     /** Records an immutable value for failure reports. */

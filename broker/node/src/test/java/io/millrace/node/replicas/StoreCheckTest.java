@@ -56,7 +56,8 @@ class StoreCheckTest {
     @Test
     void startupCheckDoesNotTurnAMountPointIntoTheStore(@TempDir Path mountPoint) {
         var settings = Map.of("millrace.remote-storage.url", mountPoint.toUri().toString());
-        try (var tiering = new BrokerTiering(SettingsLoader.load(Optional.empty(), Map.of(), settings), () -> "")) {
+        try (var tiering =
+                new BrokerTiering(SettingsLoader.load(Optional.empty(), Map.of(), settings), () -> "", List::of)) {
             tiering.requireWorkingStore();
         }
         assertThat(check(mountPoint, 1).run("c", Set.of(1), Set.of(1), true)).isFalse();

@@ -220,7 +220,14 @@ final class HealthCheck {
                 }
             } else if (leader.get().broker().equals(OptionalInt.of(observed.brokerId()))) {
                 leaders++;
-                checkQuiesced(topic, number, leader.get().inSync());
+                if (topic.isRebuilding(number)) {
+                    reportUnderReplicated(
+                            new ReplicaId(topic.name(), topic.id(), number, observed.brokerId()),
+                            List.of("it was recovered, and does not have all of its replicas "
+                                    + topic.targetReplicas(number) + " yet"));
+                } else {
+                    checkQuiesced(topic, number, leader.get().inSync());
+                }
             }
         }
     }

@@ -15,7 +15,7 @@ public enum Problem {
             "Start the brokers that hold the partition's replicas; a majority of them must run to elect a"
                     + " leader. After a failure, an election takes a few seconds. A replica that reports"
                     + " REBUILDING_REPLICA has lost data and cannot vote, so the others must form a majority"
-                    + " without it. If the majority is permanently lost, use millrace recover"
+                    + " without it. If the majority is permanently lost, run millrace cluster recover"
                     + " (see docs/guides/recovery.md)."),
     NO_CONTROLLER(
             Severity.CRITICAL,
@@ -59,7 +59,7 @@ public enum Problem {
                     + " because they may have"
                     + " the only copy of some records. The replica then catches up by itself. Check this"
                     + " broker's disk. Only if"
-                    + " the others are permanently lost or are not a majority, use millrace recover (see"
+                    + " the others are permanently lost or are not a majority, run millrace cluster recover, or millrace recover for the metadata (see"
                     + " docs/guides/recovery.md)."),
     ORPHANED_REPLICA(
             Severity.WARNING,

@@ -50,7 +50,7 @@ final class AcceptLossCommand implements Callable<Integer> {
                             : 0;
                 } catch (LogCorruptedException e) {
                     out.println(replica.getFileName() + ": no part is usable. " + e.getMessage()
-                            + " With fewer than three replicas, use 'millrace recover'.");
+                            + " With fewer than three replicas, use 'millrace cluster recover'.");
                     failed++;
                 }
             }

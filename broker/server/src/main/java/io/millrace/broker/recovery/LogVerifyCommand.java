@@ -42,7 +42,7 @@ final class LogVerifyCommand implements Callable<Integer> {
         int failed = 0;
         for (Path replica : replicas) {
             try (OfflineLog log = OfflineLog.open(replica)) {
-                OfflineLog.Summary found = log.verify(batch -> {});
+                OfflineLog.Summary found = log.verify();
                 Optional<String> loss = table.flatMap(rows ->
                         LogBound.in(rows, replica.getFileName().toString()).lossAfter(found.last()));
                 if (loss.isPresent()) {

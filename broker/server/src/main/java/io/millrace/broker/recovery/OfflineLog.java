@@ -1,10 +1,8 @@
 package io.millrace.broker.recovery;
 
-import io.millrace.partition.producer.OpenTransaction;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.replica.recovery.PartitionStateMachine;
 import io.millrace.protocol.record.RecordBatch;
-import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.raft.log.CompactedLog;
 import io.millrace.raft.log.CompactedLogSummary;
 import io.millrace.raft.log.LogCorruptedException;
@@ -18,23 +16,18 @@ import io.millrace.raft.log.segment.SegmentIndex;
 import io.millrace.raft.log.storage.ReadOnlyStorage;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.log.storage.StorageFile;
-import io.millrace.raft.membership.Membership;
-import io.millrace.raft.membership.MembershipCodec;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.LogPosition;
-import io.millrace.raft.model.NodeId;
 import io.millrace.raft.snapshot.StateMachine;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 
 /** A replica's log as a starting broker would find it. It never changes a file. Not thread-safe. */
@@ -49,20 +42,9 @@ final class OfflineLog implements Closeable {
     /**
      * The contents of an intact log.
      *
-     * @param readableEnd the offset after the last batch with committed records
      * @param records includes transaction markers and aborted records
-     * @param newestMillis the largest record timestamp, or -1
-     * @param voters the voters of the last configuration; empty if the group still has its bootstrap members
-     * @param open the transactions without a marker
      */
-    record Summary(
-            LogPosition last,
-            long endOffset,
-            long readableEnd,
-            long records,
-            long newestMillis,
-            List<Integer> voters,
-            List<OpenTransaction> open) {}
+    record Summary(LogPosition last, long endOffset, long records) {}
 
     private final SegmentedLog log;
     private final boolean metadata;
@@ -152,11 +134,7 @@ final class OfflineLog implements Closeable {
     }
 
     /** Visits the batches of the compacted log, and then those of the segments that it has not replaced. */
-    void forEachBatch(Visitor<RecordBatch> visitor) throws IOException {
-        scan(entry -> {}, visitor);
-    }
-
-    private void scan(Visitor<Entry> entries, Visitor<RecordBatch> batches) throws IOException {
+    void forEachBatch(Visitor<RecordBatch> batches) throws IOException {
         try (CompactedLog compacted = log.compacted().open()) {
             if (compacted != null) {
                 CompactedLog.Cursor cursor = compacted.cursor(0);
@@ -168,7 +146,6 @@ final class OfflineLog implements Closeable {
         }
         long compactedEnd = compactedEndOffset();
         forEachEntry(entry -> {
-            entries.visit(entry);
             if (entry.type() == EntryType.DATA && !metadata) {
                 for (RecordBatch batch : LogSlice.of(entry.payload()).batches()) {
                     if (batch.nextOffset() > compactedEnd) {
@@ -184,67 +161,25 @@ final class OfflineLog implements Closeable {
     }
 
     /** Reads the whole log and checks all checksums. Throws if the log is damaged or incomplete. */
-    Summary verify(Visitor<RecordBatch> validated) throws IOException {
+    Summary verify() throws IOException {
         if (compactedEndOffset() > log.nextOffset()) {
             throw new IOException("the replica stopped while it was receiving a snapshot, so its log is incomplete");
         }
-        var found = new Object() {
-            long records;
-            long newestMillis = -1;
-            long readableEnd;
-            /** The offset after the last record of each open transaction, by producer id. */
-            final Map<Long, Long> undecidedEnds = new HashMap<>();
-
-            Optional<Membership> members = Optional.empty();
-        };
-        found.members = log.startSnapshot().map(start -> start.configuration().membership());
-        PartitionStateMachine machine = new PartitionStateMachine();
-        log.startSnapshot().filter(start -> !metadata).ifPresent(start -> machine.restore(start.state()));
-        scan(
-                entry -> {
-                    if (!metadata) {
-                        machine.apply(entry);
-                    }
-                    if (entry.type() == EntryType.CONFIGURATION) {
-                        found.members = Optional.of(MembershipCodec.decode(entry.payload()));
-                    }
-                },
-                batch -> {
-                    batch.validateStored();
-                    validated.visit(batch);
-                    found.records += batch.recordCount();
-                    if (batch.recordCount() > 0 && batch.isControl()) {
-                        long end = Objects.requireNonNullElse(found.undecidedEnds.remove(batch.producerId()), 0L);
-                        found.readableEnd = Math.max(
-                                found.readableEnd, TransactionMarker.of(batch).commit() ? end : 0);
-                    } else if (batch.recordCount() > 0
-                            && batch.isTransactional()
-                            && batch.nextOffset() > compactedEndOffset()) {
-                        found.undecidedEnds.put(batch.producerId(), batch.nextOffset());
-                    } else if (batch.recordCount() > 0) {
-                        found.readableEnd = batch.nextOffset();
-                    }
-                    found.newestMillis = Math.max(found.newestMillis, batch.maxTimestampMillis());
-                });
-        List<Integer> voters = found.members.stream()
-                .flatMap(members -> members.voters().stream())
-                .map(NodeId::value)
-                .toList();
-        List<OpenTransaction> open = stateOf(machine).transactions().open();
-        // The records before the local log can be in an object store.
-        long readableEnd = Math.max(found.readableEnd, log.logStartOffset());
-        return new Summary(
-                log.lastPosition(), log.nextOffset(), readableEnd, found.records, found.newestMillis, voters, open);
+        if (!metadata) {
+            producerState(); // Decodes the snapshot and the entries without records.
+        }
+        AtomicLong records = new AtomicLong();
+        forEachBatch(batch -> {
+            batch.validateStored();
+            records.addAndGet(batch.recordCount());
+        });
+        return new Summary(log.lastPosition(), log.nextOffset(), records.get());
     }
 
     /** Returns the transactions and the log start offset at the end of a partition's log. */
     ProducerState producerState() throws IOException {
         PartitionStateMachine machine = new PartitionStateMachine();
         replay(machine);
-        return stateOf(machine);
-    }
-
-    private static ProducerState stateOf(PartitionStateMachine machine) {
         return ProducerState.fromBytes(machine.snapshot().toByteArray(), Optional.empty());
     }
 

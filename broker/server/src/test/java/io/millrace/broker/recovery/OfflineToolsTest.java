@@ -10,9 +10,7 @@ import io.millrace.controller.metadata.Endpoint;
 import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.quorum.MetadataCodec;
-import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
-import io.millrace.coordinator.format.StoredTransaction.Status;
-import io.millrace.coordinator.format.StoredTransactionRecord;
+import io.millrace.controller.quorum.MetadataStateMachine;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.SettingsLoader;
 import io.millrace.node.storage.ClusterIdentity;
@@ -20,7 +18,6 @@ import io.millrace.node.storage.ClusterRecord;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.KnownMembers;
 import io.millrace.protocol.Bytes;
-import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.RecordBatches;
 import io.millrace.protocol.record.TransactionMarker;
@@ -33,11 +30,8 @@ import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.segment.SegmentIndex;
 import io.millrace.raft.log.storage.FileStorage;
-import io.millrace.raft.log.table.LossMark;
-import io.millrace.raft.membership.MembershipCodec;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
-import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Payload;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -54,13 +48,11 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests on the directories of a cluster of five brokers, in which brokers 1 to 3 host one partition. */
@@ -82,11 +74,10 @@ class OfflineToolsTest {
                 directory.bind(new ClusterRecord(
                         new ClusterIdentity("old", voters, Set.of()), new KnownMembers(0, voters, voters, Map.of())));
                 directory.register(id + 1L);
-                String registered = id == 5 ? "a newer disk" : directory.directoryId();
                 commands.add(new MetadataCommand.BootstrapFeatureLevel(
                         1,
                         FeatureRange.SUPPORTED.max(),
-                        new BrokerRegistration(id, registered, address, address, Optional.empty())));
+                        new BrokerRegistration(id, directory.directoryId(), address, address, Optional.empty())));
             }
         }
         commands.add(new MetadataCommand.CreateTopic(
@@ -114,8 +105,8 @@ class OfflineToolsTest {
         assertThat(run(0, "log dump --format value " + replica(1, ORDERS))).isEqualTo("first\nsecond\nthird\n");
         assertThat(run(0, "log dump " + replica(1, SurvivorReport.METADATA))).contains("create-topic");
         assertThat(run(0, "log verify " + data(1))).contains("2 of 2 logs are intact");
-        assertThat(run(0, recover(1, "--all"))).contains("Lost:      [2, 3, 4, 5]", "from offset 3 on");
-        assertThat(run(1, recover(1, "--all --confirm yes"))).contains("does not match");
+        assertThat(run(0, recover(1, ""))).contains("Lost:      [2, 3, 4, 5]", "after entry 7");
+        assertThat(run(1, recover(1, "--confirm yes"))).contains("does not match");
         assertThat(files()).isEqualTo(before);
     }
 
@@ -132,7 +123,7 @@ class OfflineToolsTest {
 
         assertThatThrownBy(() -> DataDirectory.open(settings(1))).hasMessageContainingAll(remedy);
         assertThatThrownBy(() -> DataDirectory.check(settings(1))).hasMessageContainingAll(remedy);
-        assertThat(run(1, recover(1, "--all"))).contains(remedy);
+        assertThat(run(1, recover(1, ""))).contains(remedy);
 
         assertThat(files()).isEqualTo(before);
     }
@@ -144,20 +135,15 @@ class OfflineToolsTest {
 
         assertThat(run(0, "log dump " + replica(1, ORDERS))).contains("redo log");
         assertThat(run(0, "log verify " + data(1))).contains("redo log");
-        run(0, recover(1, "--all"));
+        run(0, recover(1, ""));
         assertThat(run(0, "log verify " + data(1))).doesNotContain("redo log");
     }
 
     @Test
-    void damagedLogIsDumpedUpToTheDamageAndEmptiedOnlyOnRequest() throws IOException {
+    void damagedLogIsDumpedUpToTheDamage() throws IOException {
         Files.writeString(segment(), Files.readString(segment(), ISO_8859_1).replace("second", "SECOND"), ISO_8859_1);
         assertThat(run(1, "log verify " + data(1))).contains("FAILED  " + ORDERS, "entry 2");
         assertThat(run(1, "log dump --format value " + replica(1, ORDERS))).startsWith("first\nmillrace: ");
-        String command = confirmed(recover(1, "--all"));
-        assertThat(run(1, command)).contains("--allow-empty");
-        run(0, command + " --allow-empty");
-        assertThat(run(0, "log dump " + replica(1, ORDERS))).isEmpty();
-        assertThat(files().values()).anyMatch(content -> content.contains("SECOND"));
     }
 
     @Test
@@ -190,12 +176,7 @@ class OfflineToolsTest {
 
     @Test
     void interruptedRecoveryBlocksTheBrokerUntilItIsRepeated() throws IOException {
-        append(replica(1, "unknown-0~99"), 1, batch("precious").build());
-        append(
-                replica(1, ORDERS),
-                1,
-                batch("open").transactional(7, (short) 0, 0).build());
-        String command = confirmed(recover(1, "--all --offset-gap 100"));
+        String command = confirmed(recover(1, ""));
         Path obstacle = Files.createDirectory(data(1).resolve("broker.json.tmp"));
         assertThat(run(1, command)).contains("cannot write");
         Files.delete(obstacle);
@@ -203,12 +184,8 @@ class OfflineToolsTest {
 
         run(0, command);
         assertThat(run(0, command)).contains("already recovered");
-        assertThat(run(0, "log verify " + data(1)))
-                .contains("5 records, end offset 105", "last entry 100000000 ")
-                .doesNotContain("unknown");
-        assertThat(files().values())
-                .anyMatch(content -> content.contains("precious"))
-                .anyMatch(content -> content.contains("create-topic"));
+        assertThat(run(0, "log verify " + data(1))).contains("3 records, end offset 3", "last entry 100000000 ");
+        assertThat(files().values()).anyMatch(content -> content.contains("create-topic"));
         try (DataDirectory directory = DataDirectory.open(settings(1))) {
             assertThat(directory.cluster().orElseThrow().identity().replacedClusterIds())
                     .containsExactly("old");
@@ -216,127 +193,34 @@ class OfflineToolsTest {
     }
 
     @Test
-    void recoveredReplicaDoesNotReturnToAnEarlierIncarnation() throws IOException {
-        run(0, confirmed(recover(1, "--all")));
-
-        try (SegmentedLog log = open(replica(1, ORDERS), OffsetReader.recordBatches())) {
-            long incarnation =
-                    MembershipCodec.decode(log.read(4, 4, 1).get(0).payload()).incarnationOf(new NodeId(1));
-            // Rebuilds count up from 0. A replica discards a log that names the successor of its incarnation.
-            assertThat(Math.abs(incarnation)).isGreaterThan(1_000_000);
+    void laterTermWinsAndBrokersWithoutAReportAreDeclaredLost() throws IOException {
+        try (SegmentedLog log = open(replica(2, SurvivorReport.METADATA), OffsetReader.withoutOffsets())) {
+            log.truncateFrom(7);
+            log.append(List.of(new Entry(7, 2, EntryType.NOOP, Payload.EMPTY)));
         }
-    }
+        run(0, recover(1, "--write-report " + root.resolve("report")));
+        String command = recover(2, "--reports " + root.resolve("report"));
+        assertThat(run(0, command)).contains("Metadata:  from broker 2", "Lost:      [3, 4, 5]");
 
-    @Test
-    void logThatHasLostItsEndDoesNotCountTowardsAMajority() throws IOException {
-        append(replica(2, ORDERS), 1, batch("first").build());
-        LossMark.suspect(FileStorage.in(replica(2, ORDERS)));
-        run(0, recover(2, "--write-report " + root.resolve("report")));
+        run(0, confirmed(command));
 
-        assertThat(run(0, recover(1, "--all --reports " + root.resolve("report"))))
-                .contains("orders:0 from broker 1");
-    }
-
-    @Test
-    void majorityIsKeptUnlessChosenAndThenTheLaterTermWins() throws IOException {
-        append(replica(2, ORDERS), 2, batch("later").build());
-        run(0, recover(2, "--write-report " + root.resolve("report")));
-        String reports = " --reports " + root.resolve("report");
-        assertThat(run(0, recover(1, "--all" + reports)))
-                .contains("KEEP       1")
-                .doesNotContain("orders");
-        assertThat(run(0, recover(1, "--partition orders:0" + reports)))
-                .contains("orders:0 from broker 2", "SET ASIDE  " + ORDERS + " on broker 1");
-
-        append(replica(2, ORDERS), 2, batch("after the report").build());
-        assertThat(run(1, recover(2, "--all" + reports))).contains("two different reports");
-    }
-
-    @Test
-    void planShowsHowToAttachTheUploadedRecordsOfATieredTopic() throws IOException {
-        UUID uuid = UUID.randomUUID();
-        var tiered = new TreeMap<>(Map.of("remote.storage.enable", "true"));
-        var create = new MetadataCommand.CreateTopic(1, "events", uuid, 1, List.of(List.of(2)), tiered, "");
-        try (SegmentedLog log = open(replica(1, SurvivorReport.METADATA), OffsetReader.withoutOffsets())) {
-            log.append(List.of(new Entry(8, 1, EntryType.DATA, MetadataCodec.encode(create))));
+        MetadataStateMachine recovered = new MetadataStateMachine(Set.of());
+        try (OfflineLog log = OfflineLog.open(replica(2, SurvivorReport.METADATA))) {
+            log.replay(recovered);
         }
-        assertThat(run(0, recover(1, "--all")))
-                .containsOnlyOnce("unless they were uploaded")
-                .contains("topic restore --as events-restored --from REMOTE_STORAGE_URL/old/events/8-" + uuid)
-                .doesNotContain("orders-restored");
-    }
-
-    /** Producer 7 has an open transaction in epoch 4. A commit marker of its next transaction follows the recovery. */
-    @ParameterizedTest(name = "{0}")
-    @CsvSource({
-        "lost abort marker,            KEEP,  COMPLETE_ABORT,  4, 5,      , ABORT",
-        "lost commit marker,           RESET, COMPLETE_COMMIT, 4, 5,      , COMMIT",
-        "marker still to come,         KEEP,  PREPARE_COMMIT,  4, 5,      , OPEN",
-        "commit of a later epoch,      KEEP,  PREPARE_COMMIT,  5, 6,      , ABORT",
-        "commit in a shared epoch,     KEEP,  COMPLETE_COMMIT, 4, 4,      , ABORT",
-        "decision of a deposed leader, RESET, PREPARE_COMMIT,  4, 5,      , ABORT",
-        "reversed decision,            RESET, PREPARE_COMMIT,  4, 5, false, ABORT",
-        "confirmed decision,           RESET, PREPARE_COMMIT,  4, 5, true,  COMMIT",
-        "empty commit of that leader,  RESET, ONGOING,         4, 5,      , ABORT"
-    })
-    void openTransactionIsCommittedOnlyWithProof(
-            String name,
-            RecoveryPlan.Action coordinator,
-            Status status,
-            int endedEpoch,
-            short markerEpoch,
-            @Nullable Boolean otherMarker,
-            TransactionOutcomes.Outcome expected)
-            throws IOException {
-        var create = new MetadataCommand.CreateTopic(
-                1, TopicName.TRANSACTIONS, UUID.randomUUID(), 1, List.of(List.of(2)), new TreeMap<>(), "");
-        try (SegmentedLog log = open(replica(1, SurvivorReport.METADATA), OffsetReader.withoutOffsets())) {
-            log.append(List.of(new Entry(8, 1, EntryType.DATA, MetadataCodec.encode(create))));
-        }
-        var record = StoredTransactionRecord.newBuilder();
-        record.getSnapshotBuilder().getProducerBuilder().setId(7).setEpoch(markerEpoch);
-        var transaction = record.getSnapshotBuilder().getTransactionBuilder();
-        transaction.setStatus(status).setNumber(2).getProducerBuilder().setId(7).setEpoch(markerEpoch);
-        var ended = record.getSnapshotBuilder().getLastEndedBuilder();
-        ended.setOutcome(status == Status.COMPLETE_ABORT ? Outcome.ABORTED_BY_CLIENT : Outcome.COMMITTED);
-        ended.getProducerBuilder().setId(7).setEpoch(endedEpoch);
-        RecordBatchBuilder state = batch("a malformed record");
-        state.tryAppend(1, Bytes.utf8("id"), Bytes.wrap(record.build().toByteArray()), List.of());
-        append(replica(2, "__transactions-0~8"), 1, state.build());
-        if (otherMarker != null) {
-            append(replica(1, "other-0~9"), 1, new TransactionMarker(7, markerEpoch, 2, otherMarker).toBatch(1));
-        }
-        Path orders = replica(1, ORDERS);
-        append(orders, 1, batch("pending").transactional(7, (short) 4, 0).build());
-
-        run(0, recover(2, "--write-report " + root.resolve("report")));
-        String chosen = coordinator == RecoveryPlan.Action.RESET ? "orders,__transactions" : "orders";
-        assertThat(run(0, confirmed(recover(1, "--partition " + chosen + " --reports " + root.resolve("report")))))
-                .as(name)
-                .containsPattern(expected + " +orders:0 offsets 3 to 3");
-
-        String dump = "log dump --format value " + orders;
-        assertThat(run(0, dump).contains("pending")).isEqualTo(expected == TransactionOutcomes.Outcome.COMMIT);
-        append(orders, 2_000_000, new TransactionMarker(7, (short) 6, 3, true).toBatch(1));
-        assertThat(run(0, dump).contains("pending")).isEqualTo(expected != TransactionOutcomes.Outcome.ABORT);
-    }
-
-    @Test
-    void quarantinedLogIsSetAside() throws IOException {
-        Path quarantined = Files.move(replica(1, ORDERS), replica(1, ORDERS + ".damaged"));
-
-        run(0, confirmed(recover(1, "--all")) + " --allow-empty");
-
-        assertThat(quarantined).doesNotExist();
-        assertThat(files().values()).anyMatch(content -> content.contains("second"));
+        assertThat(recovered.metadata().topics()).isEmpty();
+        assertThat(recovered.metadata().brokers().values())
+                .filteredOn(BrokerRegistration::declaredLost)
+                .extracting(BrokerRegistration::brokerId)
+                .containsExactly(3, 4, 5);
     }
 
     @Test
     void unsafeRequestsAreRefused() throws IOException {
-        assertThat(run(1, recover(5, "--all"))).contains("not the registered one");
-        assertThat(run(1, recover(1, "--partition orders:1"))).contains("no topic or partition [orders:1]");
+        run(0, recover(1, "--write-report " + root.resolve("report")));
         FileStorage.delete(replica(1, SurvivorReport.METADATA));
-        assertThat(run(1, recover(1, "--all"))).contains("no survivor has an intact metadata log");
+        assertThat(run(1, recover(1, "--reports " + root.resolve("report")))).contains("two different reports");
+        assertThat(run(1, recover(1, ""))).contains("no survivor has an intact metadata log");
     }
 
     private BrokerSettings settings(int id) {
@@ -396,15 +280,15 @@ class OfflineToolsTest {
     }
 
     private String recover(int id, String options) {
-        return "recover --data-dir " + data(id) + " " + options;
+        return ("recover --data-dir " + data(id) + " " + options).strip();
     }
 
-    static String confirmed(String command) {
+    private static String confirmed(String command) {
         String plan = run(0, command).strip();
         return command + plan.substring(plan.lastIndexOf(" --confirm"));
     }
 
-    static String run(int exitCode, String command) {
+    private static String run(int exitCode, String command) {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         PrintStream out = new PrintStream(bytes, true, UTF_8);
         assertThat(OfflineTools.run(out, out, command.split(" ", -1)))

@@ -2,6 +2,7 @@ package io.millrace.broker.recovery;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.assertj.core.api.Assertions.tuple;
 
 import com.google.protobuf.ByteString;
 import io.millrace.broker.TestBroker;
@@ -20,10 +21,14 @@ import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.PartitionCommit;
+import io.millrace.protocol.v1.PartitionRecoveryPlan;
 import io.millrace.protocol.v1.ProduceRequest;
+import io.millrace.protocol.v1.RecoverPartitionsRequest;
+import io.millrace.protocol.v1.RecoveryAction;
 import io.millrace.protocol.v1.Transaction;
 import io.millrace.protocol.v1.TransactionServiceGrpc;
 import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -82,12 +87,24 @@ class RecoveredTransactionsTest {
         for (Path copy : copies) {
             FileStorage.move(copy, data.resolve("replicas").resolve(copy.getFileName()));
         }
-        OfflineToolsTest.run(
-                0,
-                OfflineToolsTest.confirmed(
-                        "recover --data-dir " + data + " --partition stale,__transactions:" + coordinator));
 
         try (TestBroker broker = TestBroker.start(data, Map.of("millrace.transactions.orphan-check-interval", "1s"))) {
+            var request = RecoverPartitionsRequest.newBuilder();
+            request.addPartitionsBuilder().setTopic(STALE);
+            request.addPartitionsBuilder().setTopic(TopicName.TRANSACTIONS).setPartition(coordinator);
+            var admin = AdminServiceGrpc.newBlockingStub(broker.channel());
+            Await.until(
+                    "both replicas have found their loss",
+                    () -> admin.recoverPartitions(request.setDryRun(true).build()).getPartitionsList().stream()
+                            .noneMatch(plan -> plan.getAction() == RecoveryAction.RECOVERY_ACTION_KEEP));
+            assertThat(admin.recoverPartitions(request.setDryRun(false).build())
+                            .getPartitions(0)
+                            .getTransactionsList())
+                    .extracting(
+                            PartitionRecoveryPlan.Transaction::getFirstOffset,
+                            PartitionRecoveryPlan.Transaction::getCommitted)
+                    .containsExactlyInAnyOrder(tuple(0L, false), tuple(1L, true));
+
             List<Throwable> rejections = new ArrayList<>();
             Map.of("aborter", STALE, "forgotten", INTACT).forEach((id, topic) -> {
                 Transaction next = begin(broker, id);

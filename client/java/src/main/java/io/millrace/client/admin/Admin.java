@@ -299,6 +299,28 @@ public interface Admin {
     void unregisterBroker(int broker);
 
     /**
+     * Declares that the data of a stopped broker is permanently lost, so that {@link #recoverPartitions} does not wait
+     * for it. If the broker returns, its replicas do not vote until they have caught up.
+     *
+     * @param broker the broker's id
+     * @throws MillraceException UNKNOWN_BROKER, INVALID_REQUEST if the broker is running, or a common error
+     */
+    void declareBrokerLost(int broker);
+
+    /**
+     * Recovers partitions that have permanently lost the majority of their replicas. <b>Acknowledged records are lost</b>
+     * if no surviving replica has them. A partition that has a leader is never changed, so the call can be repeated
+     * after any error.
+     *
+     * @param partitions up to 1,000. Name those of {@code __transactions} in the last call.
+     * @param options what the recovery may do
+     * @param dryRun whether to only return the plan
+     * @return the result for each partition
+     * @throws MillraceException UNKNOWN_TOPIC, UNKNOWN_PARTITION, INVALID_REQUEST, or a common error
+     */
+    List<RecoveryPlan> recoverPartitions(List<TopicPartition> partitions, RecoveryPlan.Options options, boolean dryRun);
+
+    /**
      * Lists the voters of the metadata quorum.
      *
      * @return the quorum as the responding broker sees it

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param startOffset the log start offset, which the commit of this pointer sets
  * @param endOffset the offset after the last uploaded record, or the start offset if there are no objects
- * @param restoredEndOffset the offset below which the records come from another cluster. The local log has only empty
+ * @param restoredEndOffset the offset below which the records come from another cluster or generation. The local log has only empty
  *     batches for them.
  * @param sizeBytes the size of all data objects
  * @param firstObjectBytes the size of the oldest data object, or 0 if there is none

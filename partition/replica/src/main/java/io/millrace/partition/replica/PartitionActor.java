@@ -39,6 +39,7 @@ import io.millrace.partition.replica.produce.WriteHandler;
 import io.millrace.partition.replica.recovery.PartitionStateMachine;
 import io.millrace.partition.replica.recovery.ProducerSnapshotStore;
 import io.millrace.partition.replica.recovery.ProducerStateManager;
+import io.millrace.partition.replica.recovery.RecoveryRecords;
 import io.millrace.partition.replica.remote.TieringCheck;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.protocol.standby.ClusterRole;
@@ -250,7 +251,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 snapshotMachines,
                 ProducerSnapshotStore::deleteAll,
                 batches -> ReserveWrites.usesReserve(spec.id().topic(), batches),
-                owner::onUsed);
+                owner::onUsed,
+                RecoveryRecords.forMember(spec.recovery(), spec.id().brokerId()));
         long segmentBytes = spec.segments().bytes().orElse(context.log().segmentBytes());
         ActorRef<RaftCommand> member = actor.spawn(
                 RaftActor.create(
@@ -476,6 +478,9 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         ReplicaSpec latest = latestSpec.get();
         if (state.isStopped() || latest.equals(previous)) {
             return this; // A stopped replica reads the settings when it restarts.
+        } else if (latest.recovery().generation() != previous.recovery().generation()) {
+            endRun(ReplicaFailure.Kind.NEEDS_RESTART, "the replica is restarting after a recovery");
+            return this;
         }
         state.setSpec(latest);
         subscribeToFrequentChecks(latest);

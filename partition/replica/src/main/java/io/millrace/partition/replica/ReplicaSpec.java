@@ -2,6 +2,7 @@ package io.millrace.partition.replica;
 
 import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.replica.api.CompactionPolicy;
+import io.millrace.partition.replica.api.PartitionRecovery;
 import io.millrace.partition.replica.api.SegmentPolicy;
 import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.partition.routing.ReplicaId;
@@ -28,6 +29,7 @@ import java.util.UUID;
  * @param segments the topic's limits for the active segment
  * @param tiering the settings of tiered storage, or empty if it is off
  * @param gaps the offsets that failovers and recoveries have skipped
+ * @param recovery the latest recovery from a lost majority. It has a source only if this replica may act as that.
  */
 public record ReplicaSpec(
         ReplicaId id,
@@ -41,7 +43,8 @@ public record ReplicaSpec(
         Optional<CompactionPolicy> compaction,
         SegmentPolicy segments,
         Optional<TieringPolicy> tiering,
-        OffsetGaps gaps) {
+        OffsetGaps gaps,
+        PartitionRecovery recovery) {
     public ReplicaSpec {
         bootstrapBrokers = List.copyOf(bootstrapBrokers);
     }

@@ -247,8 +247,19 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
 
     /** Returns whether the partition must not serve yet, because its log does not follow the restored records. */
     boolean isRestoring() {
-        return spec.tiering().filter(TieringPolicy::restored).isPresent()
-                && (manifest() == null || offsets().highWatermark() < restoredEndOffset());
+        return lacksManifest()
+                || (spec.tiering().filter(TieringPolicy::restored).isPresent()
+                        && offsets().highWatermark() < restoredEndOffset());
+    }
+
+    /** Returns whether the store has records of a restore or a recovery for which no manifest is committed yet. */
+    boolean lacksManifest() {
+        ManifestPointer remote = manifest();
+        return spec.tiering()
+                .filter(policy -> (remote == null && policy.restored())
+                        || (remote == null ? 0 : remote.endOffset())
+                                < spec.recovery().uploadedEndOffset())
+                .isPresent();
     }
 
     @Override

@@ -118,11 +118,11 @@ final class ReplicaTiering {
                 }
             }
             UploadScheduler owner = scheduler;
-            if (state.isRestoring() && state.manifest() != null) {
+            if (state.isRestoring() && !state.lacksManifest()) {
                 skipRestoredOffsets();
             } else if (round == null && isStoreShared) {
                 ManifestPointer manifest = state.manifest();
-                if (manifest != null && policy.log().needsRepair(manifest)) {
+                if (manifest != null && (state.lacksManifest() || policy.log().needsRepair(manifest))) {
                     owner.requestRound();
                 }
                 owner.setFutureTimestamps(state.futureTimestamps());

@@ -1,6 +1,7 @@
 package io.millrace.partition.routing;
 
 import io.millrace.raft.message.Message;
+import io.millrace.raft.routing.GroupKey;
 import io.millrace.raft.routing.MemberId;
 import io.millrace.raft.routing.MemberRouter;
 
@@ -15,7 +16,7 @@ public interface PeerRouter extends MemberRouter {
     boolean send(ReplicaId to, ReplicaMessage message);
 
     @Override
-    default void sendRaftMessage(MemberId to, Message message) {
+    default void sendRaftMessage(MemberId to, GroupKey address, Message message) {
         send(ReplicaId.of(to), new ReplicaMessage.PeerMessage(message));
     }
 }

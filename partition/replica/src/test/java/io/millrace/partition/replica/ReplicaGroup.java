@@ -21,6 +21,7 @@ import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.PartitionRecovery;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.replica.api.PartitionStatus;
@@ -281,7 +282,8 @@ public final class ReplicaGroup implements AutoCloseable {
                                         compaction,
                                         segments,
                                         tiering.apply(id(broker)),
-                                        OffsetGaps.NONE),
+                                        OffsetGaps.NONE,
+                                        PartitionRecovery.NONE),
                                 () -> settings,
                                 () -> clusterRoles.getOrDefault(broker, ClusterRole.INITIAL),
                                 context,

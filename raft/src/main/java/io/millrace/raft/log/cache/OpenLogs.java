@@ -50,6 +50,16 @@ public final class OpenLogs {
         return table.map(rows -> LogBound.in(rows, replica.group())).orElse(LogBound.NONE);
     }
 
+    /** Returns whether the table shows that a replica has ever stored an entry or a vote. */
+    public boolean hasTraceOf(MemberId replica) {
+        return boundOf(replica).hasEntries()
+                || table.filter(rows -> rows.row(RowKind.JOURNAL, replica.persistenceId())
+                                        .get()
+                                        .position()
+                                > 0)
+                        .isPresent();
+    }
+
     /** Removes the rows of a replica whose files have been deleted. Blocks. */
     public void onDeleted(MemberId replica) {
         table.ifPresent(rows -> {

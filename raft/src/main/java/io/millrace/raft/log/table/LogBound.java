@@ -114,6 +114,11 @@ public final class LogBound {
         }
     }
 
+    /** Returns the term of the last entry that the row knows to be durable, or 0. */
+    public long lastTerm() {
+        return row == null ? 0 : row.get().epoch();
+    }
+
     /** Returns whether the row says that the log has had entries. */
     public boolean hasEntries() {
         return lossAfter(LogPosition.ZERO).isPresent();

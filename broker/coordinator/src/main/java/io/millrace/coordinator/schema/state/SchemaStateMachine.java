@@ -21,6 +21,7 @@ import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.SchemaErrorCode;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.AlterSchemaConfigRequest;
 import io.millrace.protocol.v1.DeleteSubjectRequest;
@@ -387,10 +388,11 @@ public final class SchemaStateMachine
     public StateChange<KeyedRecord<StoredSchemaRecord>, SchemaReply> metadataChanged(
             ClusterMetadata metadata, long nowMillis) {
         Counter.Builder counter = table.counter().toBuilder();
-        long recoveries = metadata.recoveryCount() - counter.getRecoveries();
+        long recoveryCount = metadata.recoveryCount() + metadata.generationOf(TopicName.SCHEMAS, 0);
+        long recoveries = recoveryCount - counter.getRecoveries();
         if (recoveries > 0) {
             counter.setLastId(counter.getLastId() + recoveries * IDS_PER_RECOVERY)
-                    .setRecoveries(metadata.recoveryCount());
+                    .setRecoveries(recoveryCount);
         }
         ClusterRole role = metadata.role();
         if (role.acceptsWrites() && role.epoch() > counter.getEpoch()) {

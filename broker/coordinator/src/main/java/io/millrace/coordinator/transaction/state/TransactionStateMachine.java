@@ -209,6 +209,8 @@ public final class TransactionStateMachine
             case DESCRIBE -> describe(id);
             case LIST_IDS -> list(command.getListIds().getAfter());
             case CHECK_PARTICIPATIONS -> {
+                abortTransactionsIn(
+                        Participants.of(command.getCheckParticipations().getRecovering()));
                 var reply =
                         TransactionReply.newBuilder().setChecked(table.statusesOf(command.getCheckParticipations()));
                 yield confirmed("orphan-check", reply.build()); // a barrier needs a key, but changes no id
@@ -414,6 +416,20 @@ public final class TransactionStateMachine
             deferral = delayed.add(id, OnFailover.OUTCOME_UNKNOWN, nowMillis, () -> describe(id));
         }
         return reply;
+    }
+
+    /** A transaction that is open during the recovery of one of its partitions would commit without its records there. */
+    private void abortTransactionsIn(Participants recovering) {
+        if (recovering.partitions().isEmpty()) {
+            return;
+        }
+        new TreeMap<>(table.all()).forEach((id, state) -> {
+            if (state.isOpen()
+                    && !state.stored().getDamaged()
+                    && state.participants().partitions().stream().anyMatch(recovering.partitions()::contains)) {
+                store(id, decide(state, Outcome.ABORTED_BY_OPERATOR, true));
+            }
+        });
     }
 
     /** Returns the state with an outcome. The caller must store it. */

@@ -85,7 +85,9 @@ public final class TransactionTable {
         var checked = TransactionReply.Checked.newBuilder();
         for (Participation each : check.getParticipationsList()) {
             Participants awaitingMarker = inProgress.getOrDefault(each.getProducerId(), Participants.NONE);
-            if (damaged || awaitingMarker.containsAll(Participants.of(each.getParticipants()))) {
+            if (damaged
+                    || (each.hasParticipants()
+                            && awaitingMarker.containsAll(Participants.of(each.getParticipants())))) {
                 checked.addStatuses(Participation.Status.IN_PROGRESS);
             } else if (each.hasEpoch() && Objects.equals(committedEpochs.get(each.getProducerId()), each.getEpoch())) {
                 checked.addStatuses(Participation.Status.COMMITTED);

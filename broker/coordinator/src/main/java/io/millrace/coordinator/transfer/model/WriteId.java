@@ -41,6 +41,11 @@ public record WriteId(String writer, long number) {
         return count == 0 ? this : new WriteId(count + "#" + writer, number);
     }
 
+    /** Like {@link #afterRecoveries}, for the recoveries of the partition that stores the coordinator's state. */
+    public WriteId inGeneration(int generation) {
+        return generation == 0 ? this : new WriteId(generation + "~" + writer, number);
+    }
+
     /** Returns the identity in an epoch of the cluster's role. A failback may have discarded an earlier attempt. */
     public WriteId inRoleEpoch(long roleEpoch) {
         return roleEpoch == 0 ? this : new WriteId(roleEpoch + "@" + writer, number);

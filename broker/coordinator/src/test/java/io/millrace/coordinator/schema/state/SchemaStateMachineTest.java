@@ -28,7 +28,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
-import java.util.TreeMap;
+import java.util.Set;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -236,7 +236,7 @@ class SchemaStateMachineTest {
     void eachRecoverySkipsIdsOnce() {
         register(schema("a", "x"));
         ClusterMetadata recovered =
-                ClusterMetadata.EMPTY.recovered("c", 1, new TreeMap<>(), ClusterMetadata.INDEXES_PER_RECOVERY);
+                ClusterMetadata.EMPTY.recovered("c", 1, Set.of(), ClusterMetadata.INDEXES_PER_RECOVERY);
         log.addAll(machine.metadataChanged(recovered, 0).records());
         machine = load(checkpoint(machine));
         assertThat(machine.metadataChanged(recovered, 0).records()).isEmpty();

@@ -13,6 +13,7 @@ import io.millrace.controller.api.Grant;
 import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ListEdits;
+import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.SecurityChange;
 import io.millrace.controller.metadata.SecurityRejection;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -268,6 +269,35 @@ public final class ControllerClient {
                         timeout,
                         (millis, replyTo) -> new ControllerCommand.UnregisterBroker(brokerId, millis, replyTo))
                 .thenAccept(reply -> expect(ControllerReply.Changed.class, NO_TOPIC, reply));
+    }
+
+    /** Declares the data of a stopped broker lost. Fails with an {@link ApiException} if the broker is running. */
+    public CompletionStage<?> declareLost(int brokerId, Duration timeout) {
+        return ask(
+                        NO_TOPIC,
+                        timeout,
+                        (millis, replyTo) -> new ControllerCommand.DeclareBrokerLost(brokerId, millis, replyTo))
+                .thenApply(reply -> reply instanceof ControllerReply.BrokerRegistered
+                        ? reply
+                        : expect(ControllerReply.Changed.class, NO_TOPIC, reply));
+    }
+
+    /** Stops the replicas of partitions for a recovery. Completes once that is committed. */
+    public CompletionStage<?> stopPartitions(List<MetadataCommand.PartitionGeneration> partitions, Duration timeout) {
+        return ask(
+                        NO_TOPIC,
+                        timeout,
+                        (millis, replyTo) -> new ControllerCommand.StopPartitions(partitions, millis, replyTo))
+                .thenApply(reply -> expect(ControllerReply.Changed.class, NO_TOPIC, reply));
+    }
+
+    /** Starts the next generation of stopped partitions. Completes once that is committed. */
+    public CompletionStage<?> recoverPartitions(List<MetadataCommand.RecoveredPartition> partitions, Duration timeout) {
+        return ask(
+                        NO_TOPIC,
+                        timeout,
+                        (millis, replyTo) -> new ControllerCommand.RecoverPartitions(partitions, millis, replyTo))
+                .thenApply(reply -> expect(ControllerReply.Changed.class, NO_TOPIC, reply));
     }
 
     /**

@@ -10,6 +10,8 @@ import io.millrace.protocol.v1.ChangeVoterRequest;
 import io.millrace.protocol.v1.ChangeVoterResponse;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.CreateTopicResponse;
+import io.millrace.protocol.v1.DeclareBrokerLostRequest;
+import io.millrace.protocol.v1.DeclareBrokerLostResponse;
 import io.millrace.protocol.v1.DeleteRecordsRequest;
 import io.millrace.protocol.v1.DeleteRecordsResponse;
 import io.millrace.protocol.v1.DeleteTopicRequest;
@@ -37,6 +39,8 @@ import io.millrace.protocol.v1.RebalanceLeadersRequest;
 import io.millrace.protocol.v1.RebalanceLeadersResponse;
 import io.millrace.protocol.v1.RebalanceReplicasRequest;
 import io.millrace.protocol.v1.RebalanceReplicasResponse;
+import io.millrace.protocol.v1.RecoverPartitionsRequest;
+import io.millrace.protocol.v1.RecoverPartitionsResponse;
 import io.millrace.protocol.v1.RestoreTopicRequest;
 import io.millrace.protocol.v1.RestoreTopicResponse;
 import io.millrace.protocol.v1.SkipStalledWriteRequest;
@@ -52,15 +56,18 @@ import io.millrace.protocol.v1.UpgradeFeaturesResponse;
 import io.millrace.requests.admin.AdminApi;
 import io.millrace.requests.admin.ClusterAdminApi;
 import io.millrace.requests.admin.StalledWriteApi;
+import io.millrace.requests.recovery.RecoveryApi;
 import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@link AdminApi} and {@link ClusterAdminApi}. */
 final class AdminGrpcService implements AdminServicePowerApi {
     private final AdminApi api;
     private final ClusterAdminApi cluster;
+    private final RecoveryApi recovery;
     private final StalledWriteApi stalledWrites;
 
-    AdminGrpcService(AdminApi api, ClusterAdminApi cluster, StalledWriteApi stalledWrites) {
+    AdminGrpcService(AdminApi api, ClusterAdminApi cluster, RecoveryApi recovery, StalledWriteApi stalledWrites) {
+        this.recovery = recovery;
         this.api = api;
         this.cluster = cluster;
         this.stalledWrites = stalledWrites;
@@ -198,5 +205,17 @@ final class AdminGrpcService implements AdminServicePowerApi {
     public CompletionStage<SkipStalledWriteResponse> skipStalledWrite(
             SkipStalledWriteRequest request, Metadata metadata) {
         return stalledWrites.skip(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<DeclareBrokerLostResponse> declareBrokerLost(
+            DeclareBrokerLostRequest request, Metadata metadata) {
+        return recovery.declareBrokerLost(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<RecoverPartitionsResponse> recoverPartitions(
+            RecoverPartitionsRequest request, Metadata metadata) {
+        return recovery.recoverPartitions(request, CallContexts.of(metadata));
     }
 }

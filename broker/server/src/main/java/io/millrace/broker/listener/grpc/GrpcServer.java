@@ -137,7 +137,8 @@ public final class GrpcServer implements ClientProtocol {
                 () -> new Service(
                         AdminService.description,
                         AdminServicePowerApiHandlerFactory.create(
-                                new AdminGrpcService(apis.admin(), apis.clusterAdmin(), apis.stalledWrites()),
+                                new AdminGrpcService(
+                                        apis.admin(), apis.clusterAdmin(), apis.recovery(), apis.stalledWrites()),
                                 errors,
                                 system)));
         services.put(

@@ -66,6 +66,10 @@ final class RpcEndpoints {
                         .guardedBy(mayAlter),
                 rpc(AdminServiceGrpc.getUnregisterBrokerMethod(), cluster::unregisterBroker)
                         .guardedBy(mayAlter),
+                rpc(AdminServiceGrpc.getDeclareBrokerLostMethod(), apis.recovery()::declareBrokerLost)
+                        .guardedBy(mayAlter),
+                rpc(AdminServiceGrpc.getRecoverPartitionsMethod(), apis.recovery()::recoverPartitions)
+                        .guardedBy(mayAlter),
                 rpc(AdminServiceGrpc.getAddVoterMethod(), cluster::addVoter).guardedBy(mayAlter),
                 rpc(AdminServiceGrpc.getRemoveVoterMethod(), cluster::removeVoter)
                         .guardedBy(mayAlter),

@@ -16,6 +16,7 @@ import io.millrace.client.admin.OffsetReset;
 import io.millrace.client.admin.PartitionReassignment;
 import io.millrace.client.admin.QuorumDescription;
 import io.millrace.client.admin.ReassignmentPlan;
+import io.millrace.client.admin.RecoveryPlan;
 import io.millrace.client.admin.ReplicaRebalancePlan;
 import io.millrace.client.admin.RestoredTopic;
 import io.millrace.client.admin.StalledWriteListing;
@@ -41,6 +42,7 @@ import io.millrace.protocol.v1.ChangeVoterRequest;
 import io.millrace.protocol.v1.ChangeVoterResponse;
 import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.CreateTopicRequest;
+import io.millrace.protocol.v1.DeclareBrokerLostRequest;
 import io.millrace.protocol.v1.DeleteGroupRequest;
 import io.millrace.protocol.v1.DeleteRecordsRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
@@ -63,10 +65,12 @@ import io.millrace.protocol.v1.ListTopicsRequest;
 import io.millrace.protocol.v1.ListTransactionsRequest;
 import io.millrace.protocol.v1.ListVotersRequest;
 import io.millrace.protocol.v1.PartitionDestination;
+import io.millrace.protocol.v1.PartitionRecoveryPlan;
 import io.millrace.protocol.v1.PartitionReplicas;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;
 import io.millrace.protocol.v1.RebalanceLeadersRequest;
 import io.millrace.protocol.v1.RebalanceReplicasRequest;
+import io.millrace.protocol.v1.RecoverPartitionsRequest;
 import io.millrace.protocol.v1.RestoreTopicRequest;
 import io.millrace.protocol.v1.RestoreTopicResponse;
 import io.millrace.protocol.v1.SkipStalledWriteRequest;
@@ -316,6 +320,43 @@ public final class DefaultAdmin implements Admin {
         UnregisterBrokerRequest request =
                 UnregisterBrokerRequest.newBuilder().setBrokerId(broker).build();
         change(AdminServiceGrpc.getUnregisterBrokerMethod(), request);
+    }
+
+    @Override
+    public void declareBrokerLost(int broker) {
+        DeclareBrokerLostRequest request =
+                DeclareBrokerLostRequest.newBuilder().setBrokerId(broker).build();
+        idempotentChange(AdminServiceGrpc.getDeclareBrokerLostMethod(), request);
+    }
+
+    @Override
+    public List<RecoveryPlan> recoverPartitions(
+            List<TopicPartition> partitions, RecoveryPlan.Options options, boolean dryRun) {
+        RecoverPartitionsRequest.Builder request = RecoverPartitionsRequest.newBuilder()
+                .setDryRun(dryRun)
+                .setForce(options.force())
+                .setAllowEmpty(options.allowEmpty())
+                .setOffsetGap(options.offsetGap());
+        partitions.forEach(
+                it -> request.addPartitionsBuilder().setTopic(it.topic()).setPartition(it.partition()));
+        return change(AdminServiceGrpc.getRecoverPartitionsMethod(), request.build()).getPartitionsList().stream()
+                .map(DefaultAdmin::toPlan)
+                .toList();
+    }
+
+    private static RecoveryPlan toPlan(PartitionRecoveryPlan plan) {
+        return new RecoveryPlan(
+                new TopicPartition(plan.getTopic(), plan.getPartition()),
+                RecoveryPlan.Action.valueOf(plan.getAction().name().substring("RECOVERY_ACTION_".length())),
+                plan.getReason(),
+                plan.getSourceBroker(),
+                plan.getEndOffset(),
+                plan.getNextOffset(),
+                plan.getNewestTimestampMillis(),
+                plan.getTransactionsList().stream()
+                        .map(it -> new RecoveryPlan.Transaction(
+                                it.getProducerId(), it.getFirstOffset(), it.getLastOffset(), it.getCommitted()))
+                        .toList());
     }
 
     @Override

@@ -1,0 +1,228 @@
+package io.millrace.cli.admin;
+
+import io.millrace.cli.support.CliException;
+import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.Console;
+import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Text;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.Admin;
+import io.millrace.client.admin.RecoveryPlan;
+import io.millrace.client.admin.TopicDescription;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.TopicPartition;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** The command {@code millrace cluster recover}. */
+@Command(
+        name = "recover",
+        mixinStandardHelpOptions = true,
+        sortOptions = false,
+        description = {
+            "Recover the partitions that have permanently lost the majority of their replicas, while the cluster runs.",
+            "This can lose acknowledged records. Without --confirm, the command only prints its plan."
+                    + " See docs/guides/recovery.md."
+        })
+final class RecoverPartitionsCommand extends ClientCommand {
+    /** The brokers read the end of each log within one request's timeout. */
+    private static final int PARTITIONS_PER_REQUEST = 200;
+
+    private static final String CAVEATS =
+            """
+
+            The survivors cannot know how much the lost replicas had acknowledged. In addition:
+            - Records that were never acknowledged may become visible, in place of acknowledged ones.
+            - Recent transactions may not be atomic. Those that are still open are aborted.
+            - Groups, queues, routes and the scheduler may repeat recent work.
+            """;
+
+    @Option(
+            names = "--partition",
+            split = ",",
+            paramLabel = "TOPIC[:N]",
+            description = "Consider only these topics or partitions. Default: all that have no leader.")
+    private List<String> named = new ArrayList<>();
+
+    @Option(
+            names = "--force",
+            description = "Also recover partitions that have no leader, but seem to have a majority.")
+    private boolean force;
+
+    @Option(names = "--allow-empty", description = "Accept that partitions without a usable log become empty.")
+    private boolean allowEmpty;
+
+    @Option(
+            names = "--offset-gap",
+            paramLabel = "N",
+            description =
+                    "Offsets to skip, so that new records do not reuse those of lost records. Default: ${DEFAULT-VALUE}.")
+    private long offsetGap = RecoveryPlan.Options.DEFAULT.offsetGap();
+
+    @Option(names = "--confirm", paramLabel = "CODE", description = "Apply the plan that was printed with this code.")
+    private @Nullable String confirmation;
+
+    @Option(names = "--json", description = "Print JSON instead of text.")
+    private boolean json;
+
+    RecoverPartitionsCommand(Console console) {
+        super(console);
+    }
+
+    @Override
+    protected void run(MillraceClient client) {
+        Admin admin = client.admin();
+        List<RecoveryPlan> plan = inBatches(admin, withoutLeader(admin), true, true);
+        List<TopicPartition> chosen = plan.stream()
+                .filter(RecoveryPlan::isRecovered)
+                .map(RecoveryPlan::partition)
+                .toList();
+        long empty = count(plan, RecoveryPlan.Action.EMPTY);
+        String code = codeOf(plan);
+        if (confirmation == null || chosen.isEmpty()) {
+            print(
+                    plan,
+                    code,
+                    chosen.isEmpty()
+                            ? "No partition can be recovered now, or needs to be.\n"
+                            : CAVEATS + "\nNothing was changed. To apply this plan, repeat the command with"
+                                    + (empty > 0 ? " --allow-empty" : "") + " --confirm " + code + "\n");
+            requireNoneBlocked(plan);
+        } else if (!confirmation.equals(code)) {
+            throw new CliException("the code " + confirmation + " does not match the current plan, so nothing was"
+                    + " changed; repeat the command without --confirm");
+        } else if (empty > 0 && !allowEmpty) {
+            throw new CliException(
+                    Text.count(empty, "partition has", "partitions have") + " no usable log and would become"
+                            + " empty; accept that with --allow-empty, or choose others with --partition");
+        } else {
+            List<RecoveryPlan> results = new ArrayList<>(inBatches(admin, chosen, allowEmpty, false));
+            plan.stream().filter(it -> !it.isRecovered()).forEach(results::add);
+            long recovered = results.stream().filter(RecoveryPlan::isRecovered).count();
+            print(
+                    results,
+                    code,
+                    "\nRecovered " + Text.count(recovered, "partition", "partitions")
+                            + ". Wait until 'millrace cluster status' reports OK before you stop a broker.\n");
+            requireNoneBlocked(results);
+        }
+    }
+
+    /** The transaction coordinators come last, because their logs can prove commits in the other partitions. */
+    private List<TopicPartition> withoutLeader(Admin admin) {
+        Set<String> unmatched = new TreeSet<>(named);
+        List<TopicPartition> partitions = new ArrayList<>();
+        for (TopicDescription topic : admin.listTopics(true)) {
+            for (TopicDescription.PartitionDescription partition : topic.partitions()) {
+                List<String> names = List.of(topic.name(), topic.name() + ":" + partition.partition());
+                names.forEach(unmatched::remove);
+                if (named.isEmpty()
+                        ? partition.leader().isEmpty()
+                        : names.stream().anyMatch(named::contains)) {
+                    partitions.add(new TopicPartition(topic.name(), partition.partition()));
+                }
+            }
+        }
+        if (!unmatched.isEmpty()) {
+            throw new CliException("there is no topic or partition " + unmatched + "; correct --partition");
+        }
+        partitions.sort(Comparator.comparing(partition -> partition.topic().equals(TopicName.TRANSACTIONS)));
+        return partitions;
+    }
+
+    private List<RecoveryPlan> inBatches(Admin admin, List<TopicPartition> partitions, boolean empty, boolean dryRun) {
+        List<RecoveryPlan> results = new ArrayList<>();
+        for (int from = 0; from < partitions.size(); from += PARTITIONS_PER_REQUEST) {
+            if (from > 0) {
+                console.err()
+                        .println((dryRun ? "planned " : "recovered ") + from + " of " + partitions.size()
+                                + " partitions");
+            }
+            results.addAll(admin.recoverPartitions(
+                    partitions.subList(from, Math.min(partitions.size(), from + PARTITIONS_PER_REQUEST)),
+                    new RecoveryPlan.Options(force, empty, offsetGap),
+                    dryRun));
+        }
+        return results;
+    }
+
+    /** Covers what may be lost, so that a code does not confirm the plan of a later failure. */
+    private static String codeOf(List<RecoveryPlan> plan) {
+        String losses = plan.stream()
+                .filter(RecoveryPlan::isRecovered)
+                .map(it -> it.partition() + " " + it.action() + " " + it.sourceBroker() + " " + it.endOffset() + " "
+                        + it.nextOffset())
+                .collect(Collectors.joining("\n"));
+        return UUID.nameUUIDFromBytes(losses.getBytes(StandardCharsets.UTF_8))
+                .toString()
+                .substring(0, 8);
+    }
+
+    private static long count(List<RecoveryPlan> plan, RecoveryPlan.Action action) {
+        return plan.stream().filter(it -> it.action() == action).count();
+    }
+
+    private static void requireNoneBlocked(List<RecoveryPlan> plan) {
+        long blocked = count(plan, RecoveryPlan.Action.BLOCKED);
+        if (blocked > 0) {
+            throw new CliException(Text.count(blocked, "partition is", "partitions are") + " blocked; see above");
+        }
+    }
+
+    private void print(List<RecoveryPlan> plan, String code, String summary) {
+        if (json) {
+            console.print(JsonObject.of("code", code)
+                    .with("partitions", plan, JsonObject::of)
+                    .line());
+            return;
+        }
+        StringBuilder text = new StringBuilder();
+        for (RecoveryPlan it : plan) {
+            String name = it.partition().topic() + ":" + it.partition().partition();
+            text.append(String.format("%-8s %s %s%n", it.action(), name, describe(it)));
+            it.transactions()
+                    .forEach(open -> text.append(String.format(
+                            "%-8s %s offsets %s to %s: the transaction of producer %s %s%n",
+                            open.committed() ? "COMMIT" : "ABORT",
+                            name,
+                            open.firstOffset(),
+                            open.lastOffset(),
+                            open.producerId(),
+                            open.committed()
+                                    ? "was committed"
+                                    : "has no proven commit, but may be committed in other partitions")));
+        }
+        console.print(text + summary);
+    }
+
+    private static String describe(RecoveryPlan plan) {
+        String next = "; continues at offset " + plan.nextOffset();
+        return switch (plan.action()) {
+            case KEEP, BLOCKED -> "is not changed: " + plan.reason();
+            case RESET -> "forgets its transactional ids; their producers must be created again";
+            case EMPTY ->
+                "has no usable log: ALL records"
+                        + (plan.endOffset() > 0
+                                ? " after the uploaded ones, from offset " + plan.endOffset() + " on,"
+                                : "")
+                        + " are lost" + next;
+            case RECOVER ->
+                "from broker " + plan.sourceBroker() + ": any records from offset " + plan.endOffset()
+                        + " on are lost"
+                        + (plan.newestTimestampMillis() > 0
+                                ? " (newest kept: " + Instant.ofEpochMilli(plan.newestTimestampMillis()) + ")"
+                                : "")
+                        + next;
+        };
+    }
+}
