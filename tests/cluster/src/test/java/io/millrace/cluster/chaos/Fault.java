@@ -20,6 +20,12 @@ public record Fault(
         RESTART,
         /** Like KILL, and one kind of the broker's files is damaged. */
         FILE_DAMAGE,
+        /** Like RESTART, and half of the broker's logs are replaced by those of other partitions. */
+        FOREIGN_LOGS,
+        /** Like RESTART, and the newest segment of each partition is emptied. */
+        EMPTIED_LOGS,
+        /** The data directory is copied. At the end, the broker is killed, and restarts on that copy or parts of it. */
+        OLDER_DIRECTORY,
         /** SIGSTOP, followed by SIGCONT when the fault ends. */
         PAUSE,
         /** A network partition in both directions. */
@@ -47,7 +53,11 @@ public record Fault(
         /** The brokers die, and their disks lose all writes that were not fsynced. */
         POWER_LOSS,
         /** The wall clock steps, and steps back at the end. */
-        CLOCK_STEP
+        CLOCK_STEP;
+
+        boolean destroysData() {
+            return this == FILE_DAMAGE || this == FOREIGN_LOGS || this == EMPTIED_LOGS || this == OLDER_DIRECTORY;
+        }
     }
 
     public int broker() {

@@ -64,7 +64,7 @@ public final class FaultPlan {
     }
 
     /**
-     * Generates one fault of each group for every 30 s. Files are damaged only once, because the data survives only the
+     * Generates one fault of each group for every 30 s. Only one broker loses data, because the cluster survives only the
      * damage of a minority. A broker with a faulty disk is not killed or paused, because a process can neither die nor
      * start on it.
      */
@@ -78,14 +78,19 @@ public final class FaultPlan {
                 long duration = group.contains(Fault.Kind.STORE_DOWN)
                         ? available / 2
                         : random.nextLong(DURATION_MILLIS_MIN, available / 2);
-                int broker = group.contains(Fault.Kind.DISK_HANGS) ? 3 : 1 + random.nextInt(hasDiskFaults ? 2 : 3);
+                int drawn = group.contains(Fault.Kind.DISK_HANGS) ? 3 : 1 + random.nextInt(hasDiskFaults ? 2 : 3);
+                int broker = plan.stream()
+                        .filter(earlier -> kind.destroysData() && earlier.kind().destroysData())
+                        .mapToInt(Fault::broker)
+                        .findFirst()
+                        .orElse(drawn);
                 List<Integer> brokers =
                         switch (kind) {
                             case LINK, LINK_ONE_WAY -> List.of(broker, 1 + broker % 3);
                             case STORE_DOWN, STORE_HANGS, STORE_DENIES -> List.of();
                             default -> List.of(broker);
                         };
-                if (kind != Fault.Kind.FILE_DAMAGE || start == 0) {
+                if (!kind.destroysData() || start == 0) {
                     plan.add(new Fault(
                             kind,
                             start + FIRST_MILLIS + random.nextLong(available - duration),

@@ -5,6 +5,7 @@ import io.millrace.cluster.chaos.audit.Availability;
 import io.millrace.cluster.chaos.audit.Availability.Outage;
 import io.millrace.cluster.chaos.audit.Gaps.Gap;
 import io.millrace.cluster.disk.FileDamage;
+import io.millrace.cluster.disk.WrongDisk;
 import io.millrace.cluster.proxy.NetworkProxy;
 import io.millrace.cluster.proxy.ProxiedCluster;
 import io.millrace.cluster.proxy.StoreProxy;
@@ -27,6 +28,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Random;
 import java.util.Set;
+import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -51,6 +53,7 @@ public final class FaultyCluster implements AutoCloseable {
     /** How long before an outage a fault may have ended to be listed with it. */
     private static final long LOOKBACK_NANOS = TimeUnit.SECONDS.toNanos(15);
 
+    private static final String VOLUME_SNAPSHOT = "volume-snapshot";
     private static final long RESTART_AFTER_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** The start or end of a fault. */
@@ -185,7 +188,7 @@ public final class FaultyCluster implements AutoCloseable {
         beginNanos.put(fault, System.nanoTime());
         switch (fault.kind()) {
             case KILL -> kill(fault.broker());
-            case RESTART -> {
+            case RESTART, FOREIGN_LOGS, EMPTIED_LOGS -> {
                 kills[fault.broker()]++;
                 started.remove(fault.broker());
                 cluster.process(fault.broker()).ifPresent(Process::destroy);
@@ -195,6 +198,7 @@ public final class FaultyCluster implements AutoCloseable {
                 damaged = OptionalInt.of(fault.broker());
                 log(FileDamage.applyRandomly(cluster.dataOf(fault.broker()), new Random(fault.beginMillis())));
             }
+            case OLDER_DIRECTORY -> takeVolumeSnapshot(fault.broker());
             case PAUSE -> {
                 int broker = fault.broker();
                 pauses[broker]++;
@@ -220,6 +224,7 @@ public final class FaultyCluster implements AutoCloseable {
     private void end(Fault fault) throws IOException, InterruptedException {
         switch (fault.kind()) {
             case KILL, RESTART, FILE_DAMAGE -> restart(fault.broker());
+            case FOREIGN_LOGS, EMPTIED_LOGS, OLDER_DIRECTORY -> restartOnWrongDisk(fault);
             case PAUSE -> {
                 int broker = fault.broker();
                 if (--pauses[broker] == 0) {
@@ -246,6 +251,33 @@ public final class FaultyCluster implements AutoCloseable {
         completed.add(new CompletedFault(
                 fault, Optional.ofNullable(beginNanos.get(fault)).orElseThrow(), System.nanoTime()));
         log("over: " + fault);
+    }
+
+    /** The pause makes the copy as consistent as the directory is after a crash. */
+    private void takeVolumeSnapshot(int broker) throws IOException, InterruptedException {
+        cluster.pause(broker);
+        WrongDisk.replace(directory.resolve(VOLUME_SNAPSHOT), cluster.dataOf(broker));
+        if (!paused.contains(broker)) {
+            cluster.resume(broker);
+        }
+    }
+
+    private void restartOnWrongDisk(Fault fault) throws IOException, InterruptedException {
+        int broker = fault.broker();
+        kill(broker);
+        if (fault.kind() != Fault.Kind.OLDER_DIRECTORY) {
+            kills[broker]--; // The start of the fault has already stopped the broker.
+        }
+        damaged = OptionalInt.of(broker);
+        Path data = cluster.dataOf(broker);
+        Random random = new Random(new SplittableRandom(fault.beginMillis()).nextLong());
+        log(
+                switch (fault.kind()) {
+                    case FOREIGN_LOGS -> WrongDisk.mixUpLogs(data, random);
+                    case EMPTIED_LOGS -> WrongDisk.emptyLogs(data);
+                    default -> WrongDisk.restore(data, directory.resolve(VOLUME_SNAPSHOT), random);
+                });
+        restart(broker);
     }
 
     private void kill(int broker) throws InterruptedException {

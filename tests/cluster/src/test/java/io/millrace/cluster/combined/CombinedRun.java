@@ -66,6 +66,8 @@ final class CombinedRun implements AutoCloseable {
             List.of(Fault.Kind.PARTITION, Fault.Kind.ONE_WAY, Fault.Kind.LINK, Fault.Kind.LINK_ONE_WAY),
             Feature.FILE_DAMAGE,
             List.of(Fault.Kind.FILE_DAMAGE),
+            Feature.WRONG_DISK,
+            List.of(Fault.Kind.FOREIGN_LOGS, Fault.Kind.EMPTIED_LOGS, Fault.Kind.OLDER_DIRECTORY),
             Feature.DISK_FAULTS,
             List.of(Fault.Kind.DISK_HANGS, Fault.Kind.DISK_FAILS, Fault.Kind.DISK_FULL, Fault.Kind.POWER_LOSS),
             Feature.STORE_OUTAGE,

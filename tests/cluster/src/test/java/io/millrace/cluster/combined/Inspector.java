@@ -205,7 +205,7 @@ record Inspector(Workload workload, Sites sites) {
         return files;
     }
 
-    /** Only damaged files and failing disks justify an error in a broker's log. */
+    /** Only damaged or missing files and failing disks justify an error in a broker's log. */
     void readLogs() {
         for (Site site : sites.all) {
             for (int id : site.ids()) {
@@ -214,7 +214,12 @@ record Inspector(Workload workload, Sites sites) {
                 if (log.contains("is installing a snapshot")) {
                     workload.exercised("snapshot transfers");
                 }
-                if (site != sites.first || !workload.plan.has(Feature.FILE_DAMAGE, Feature.DISK_FAULTS)) {
+                if (site != sites.first
+                        || !workload.plan.has(
+                                Feature.FILE_DAMAGE,
+                                Feature.WRONG_DISK,
+                                Feature.DISK_FAULTS,
+                                Feature.RECOVER_PARTITIONS)) {
                     log.lines()
                             .filter(line -> line.contains(" ERROR "))
                             .limit(3)

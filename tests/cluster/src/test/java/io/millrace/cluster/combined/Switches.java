@@ -15,6 +15,7 @@ import io.millrace.cluster.combined.model.History;
 import io.millrace.cluster.combined.model.Rule;
 import io.millrace.cluster.combined.plan.Feature;
 import io.millrace.cluster.combined.plan.Plan;
+import io.millrace.cluster.disk.WrongDisk;
 import io.millrace.protocol.standby.CopierReport;
 import io.millrace.testing.Await;
 import java.nio.file.Files;
@@ -57,7 +58,7 @@ final class Switches {
         List<SwitchKind> order = new ArrayList<>(
                 List.of(SwitchKind.RECREATE, SwitchKind.RESUME, SwitchKind.PROMOTE, SwitchKind.FAILOVER));
         Collections.shuffle(order, plan.random("order of switches"));
-        order.add(0, SwitchKind.RECOVER);
+        order.addAll(0, List.of(SwitchKind.RECOVER, SwitchKind.RECOVER_PARTITIONS));
         order.add(SwitchKind.RESTORE);
         return order.stream()
                 .filter(kind -> plan.has(Feature.valueOf(kind.name())))
@@ -120,6 +121,7 @@ final class Switches {
                     case FAILOVER -> failOver(clients);
                     case RESTORE -> restore(clients);
                     case RECOVER -> recover(clients);
+                    case RECOVER_PARTITIONS -> recoverPartitions(clients);
                 };
         history.add(switched);
         workload.exercised(Feature.valueOf(switched.kind().name()));
@@ -252,39 +254,76 @@ final class Switches {
         return new Switched(SwitchKind.RESTORE, safeBefore, "");
     }
 
-    /** One broker falls behind, and then all others lose their disks. */
+    /** One broker falls behind, and then all others lose their disks. They may start again before the recovery. */
     private Switched recover(Clients clients) throws Exception {
         Site site = sites.first;
         int survivor = 1 + random.nextInt(Sites.REPLICAS);
-        if (site.size() > Sites.REPLICAS) {
-            site.run("broker drain " + Sites.SPARE_BROKER);
-        }
-        long safeBefore = history.now();
-        awaitReplicas(site, survivor);
-        site.brokers.kill(survivor);
-        awaitWrites(random.nextInt(60));
+        long safeBefore = leaveBehind(survivor);
         List<Integer> lost = site.ids().stream().filter(id -> id != survivor).toList();
         for (int id : lost) {
             site.brokers.killAndWipe(id);
         }
+        boolean startsEmptyBrokersFirst = random.nextBoolean();
+        for (int id : startsEmptyBrokersFirst ? lost : List.<Integer>of()) {
+            site.brokers.start(id);
+        }
         String dryRun = runRecover(survivor, List.of());
-        // A partition that was never written can have no files. One survivor cannot know that the others had none
-        // either, so the plan calls it empty. The model still requires all records from before safeBefore.
-        runRecover(survivor, List.of("--allow-empty", "--confirm", dryRun.substring(dryRun.lastIndexOf(' ') + 1)));
+        runRecover(survivor, List.of("--confirm", dryRun.substring(dryRun.lastIndexOf(' ') + 1)));
         clients.close();
         site.brokers.startAll(List.of(survivor));
-        site.brokers.startAll(lost);
+        history.add(new Note(site.brokers.recoverPartitions()));
+        if (startsEmptyBrokersFirst) {
+            workload.exercised("empty brokers before the survivor");
+        } else {
+            site.brokers.startAll(lost);
+        }
         site.reconnect();
         site.awaitReplicated();
         return new Switched(SwitchKind.RECOVER, safeBefore, "");
     }
 
+    /**
+     * One broker falls behind, and then the others lose their partitions, but not the metadata. The clients keep running.
+     * One broker may instead be declared lost, and return after the recovery with all its data.
+     */
+    private Switched recoverPartitions(Clients clients) throws Exception {
+        Site site = sites.first;
+        int survivor = 1 + random.nextInt(Sites.REPLICAS);
+        long safeBefore = leaveBehind(survivor);
+        List<Integer> absent = random.nextBoolean() ? List.of(1 + survivor % Sites.REPLICAS) : List.of();
+        List<Integer> present =
+                site.ids().stream().filter(id -> !absent.contains(id)).toList();
+        site.brokers.killAll();
+        for (int id : present) {
+            if (id != survivor) {
+                WrongDisk.deletePartitions(site.brokers.dataOf(id));
+            }
+        }
+        site.brokers.startAll(present);
+        absent.forEach(id -> Await.untilAsserted(() -> site.run("broker declare-lost " + id)));
+        history.add(new Note(site.brokers.recoverPartitions()));
+        site.brokers.startAll(absent);
+        site.awaitReplicated();
+        clients.close();
+        return new Switched(SwitchKind.RECOVER_PARTITIONS, safeBefore, "");
+    }
+
+    /** Kills a broker, and waits for more writes. Returns a time up to which that broker has everything. */
+    private long leaveBehind(int broker) throws Exception {
+        Site site = sites.first;
+        if (site.size() > Sites.REPLICAS) {
+            site.run("broker drain " + Sites.SPARE_BROKER);
+        }
+        long safeBefore = history.now();
+        awaitReplicas(site, broker);
+        site.brokers.kill(broker);
+        awaitWrites(random.nextInt(60));
+        return safeBefore;
+    }
+
     private String runRecover(int survivor, List<String> options) throws Exception {
         List<String> command = new ArrayList<>(List.of(
-                "recover",
-                "--all",
-                "--data-dir",
-                sites.first.brokers.dataOf(survivor).toString()));
+                "recover", "--data-dir", sites.first.brokers.dataOf(survivor).toString()));
         command.addAll(options);
         ProcessCluster.Result result = sites.first.brokers.run(command.toArray(String[]::new));
         history.add(new Note(command + ": " + result));

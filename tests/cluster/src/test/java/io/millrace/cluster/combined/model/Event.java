@@ -42,7 +42,8 @@ public sealed interface Event {
         PROMOTE,
         FAILOVER,
         RESTORE,
-        RECOVER
+        RECOVER,
+        RECOVER_PARTITIONS
     }
 
     /** The request with which a client has looked up the offsets of a partition. */

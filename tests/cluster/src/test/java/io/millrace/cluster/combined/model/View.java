@@ -105,7 +105,7 @@ final class View {
     }
 
     boolean isRecoveredAfter(long at) {
-        return isFollowedBy(SwitchKind.RECOVER, at);
+        return isFollowedBy(SwitchKind.RECOVER, at) || isFollowedBy(SwitchKind.RECOVER_PARTITIONS, at);
     }
 
     boolean isFollowedBy(SwitchKind kind, long at) {

@@ -55,6 +55,7 @@ public enum Feature {
     DRAIN(20),
     RECREATE(25),
     RECOVER(15),
+    RECOVER_PARTITIONS(20),
     RESTORE(25),
     PROMOTE(25),
     RESUME(50, PROMOTE),
@@ -68,6 +69,7 @@ public enum Feature {
     PAUSE(45),
     NETWORK_FAULTS(45),
     FILE_DAMAGE(35),
+    WRONG_DISK(35),
     DISK_FAULTS(20),
     STORE_OUTAGE(70, TIERING);
 
