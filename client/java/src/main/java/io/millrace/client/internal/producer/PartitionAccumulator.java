@@ -528,14 +528,15 @@ final class PartitionAccumulator {
                     finishSend(() -> window.acknowledged(batchSend, reply));
                 },
                 failure -> {
-                    if (failure.errorCode() == ErrorCode.COMPRESSION_NOT_ALLOWED) {
-                        // Refresh the metadata first, so that the next attempt knows the allowed codecs.
+                    if (notYetCreated.test(failure)) {
+                        var unused = creationWait.backOff().thenRun(() -> resend(batchSend, failure, notYetCreated));
+                    } else if (failure.errorCode() == ErrorCode.COMPRESSION_NOT_ALLOWED
+                            || failure.errorCode() == ErrorCode.UNKNOWN_PARTITION) {
+                        // Refresh the metadata first, so that the next send knows the codecs and the partitions.
                         var unused = caller.metadata()
                                 .refresh(topic)
                                 .whenComplete(
                                         (metadata, thrown) -> finishSend(() -> window.failed(batchSend, failure)));
-                    } else if (notYetCreated.test(failure)) {
-                        var unused = creationWait.backOff().thenRun(() -> resend(batchSend, failure, notYetCreated));
                     } else {
                         finishSend(() -> window.failed(batchSend, failure));
                     }
