@@ -214,7 +214,7 @@ class RaftActorTest {
         storage.create("loss-suspected").close();
 
         member = start(Set.of(SELF), 0);
-        assertThat(await(RaftEvent.Failed.class).problem()).contains("millrace log accept-loss");
+        assertThat(await(RaftEvent.Failed.class).problem()).contains("millrace cluster recover");
         owner.expectTerminated(member, RaftFixtures.TIMEOUT);
 
         LossMark.tolerate(storage); // This must not let a member with peers vote.

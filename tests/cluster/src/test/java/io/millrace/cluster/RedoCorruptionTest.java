@@ -50,18 +50,14 @@ class RedoCorruptionTest {
                 Await.untilAsserted(() -> assertThat(cluster.get(victim, "/api/v1/health")
                                 .map(HttpResponse::body)
                                 .orElse(""))
-                        .contains("millrace log accept-loss")
+                        .contains("To continue with it, run 'millrace cluster recover'")
                         .doesNotContain("\"REBUILDING_REPLICA\"", "\"RECOVERING_REPLICA\""));
                 assertThat(cluster.log(victim)).contains("cannot vote until it has caught up");
                 load.stop();
                 load.assertAuditPasses();
             }
 
-            cluster.kill(victim);
-            assertThat(cluster.run("log", "accept-loss", cluster.dataOf(victim).toString())
-                            .out())
-                    .contains("sole-0");
-            cluster.startAll(List.of(victim));
+            assertThat(cluster.recoverPartitions()).containsPattern("RECOVER +sole:0");
             assertThat(cluster.administer("consume", "sole", "--until-end", "--timeout", "3m")
                             .out())
                     .isEqualTo("kept\n");

@@ -356,10 +356,7 @@ final class ReplicaLifecycle {
     }
 
     private void whenRemoved() {
-        gate.withdrawClaim();
-        if (state instanceof WithActor && !(state instanceof Stopping)) {
-            stop(Optional.empty());
-        } else if (!state.takesSlot() && !(state instanceof Deleting)) {
+        if (ensureStopped()) {
             transitionTo(new Deleting());
             context.effects.add(new LifecycleEffect.DeleteFiles(id));
         }
@@ -367,12 +364,19 @@ final class ReplicaLifecycle {
 
     /** A broker that has missed the first step of a recovery suspends the replica too, but only for a moment. */
     private void whenRecovering() {
+        if (ensureStopped()) {
+            transitionTo(new Suspended());
+        }
+    }
+
+    /** Stops the replica if it runs. Returns whether it had already ended, so that nothing uses its files. */
+    private boolean ensureStopped() {
         gate.withdrawClaim();
         if (state instanceof WithActor && !(state instanceof Stopping)) {
             stop(Optional.empty());
-        } else if (!state.takesSlot() && !(state instanceof Deleting)) {
-            transitionTo(new Suspended());
+            return false;
         }
+        return !state.takesSlot() && !(state instanceof Deleting);
     }
 
     private void whenSuspended() {

@@ -89,7 +89,7 @@ class SoleReplicaFaultTest {
         assertThat(cluster.run("log", "verify", data).out()).contains("FAILED  orders-0", "has lost data");
 
         cluster.startAll();
-        awaitHealth("millrace log accept-loss");
+        awaitHealth("To continue with it, run 'millrace cluster recover'");
         cluster.kill(1);
         assertThat(cluster.run("log", "accept-loss", data).out()).contains("orders-0");
         cluster.startAll();
