@@ -10,7 +10,7 @@ spec:
   # A ready broker may still be catching up. To update, delete one pod at a time and wait until `millrace cluster
   # status` reports OK.
   updateStrategy: {type: OnDelete}
-  # Bootstrapping needs a majority of the brokers, so the first pod cannot become ready alone.
+  # Bootstrapping needs all initial voters, so the first pod cannot become ready alone.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{ include "millrace.labels" . }}

@@ -17,9 +17,9 @@ import org.junit.jupiter.api.io.TempDir;
 class MembershipTest {
 
     @Test
-    void anyMajorityBootstrapsAndMissingConfigurationDoesNoHarm(@TempDir Path directory) throws Exception {
+    void missingConfigurationDoesNoHarm(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
-            cluster.startAll(List.of(2, 3));
+            cluster.startAll();
             createTopic(cluster, "kept", 2);
             assertThat(cluster.administer(
                                     "produce",
@@ -28,10 +28,6 @@ class MembershipTest {
                                     cluster.write("acknowledged\n").toString())
                             .exitCode())
                     .isZero();
-
-            // The broker with the lowest address starts late. It must join the cluster and not bootstrap its own.
-            cluster.start(1);
-            cluster.awaitReady(1);
 
             cluster.kill(1);
             Path output = directory.resolve("defaults.out");

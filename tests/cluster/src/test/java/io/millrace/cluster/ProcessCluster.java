@@ -480,7 +480,7 @@ public final class ProcessCluster implements AutoCloseable {
     }
 
     /** Returns the value of {@code millrace.cluster.seeds} for brokers that join this cluster. */
-    String seeds() {
+    public String seeds() {
         return String.join(",", http);
     }
 

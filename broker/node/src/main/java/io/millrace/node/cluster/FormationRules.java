@@ -25,7 +25,7 @@ import java.util.stream.Stream;
  *  data directory   peers                                     step
  *  new              one belongs to a cluster                  adopt that cluster's identity
  *  new              one has other security settings           wait, because it may belong to a cluster
- *  new              all are new, and a quorum responds        bootstrap a new cluster
+ *  new              all voters and seeds respond, and are new bootstrap a new cluster
  *  bound            one has replaced this cluster             exit
  *  bound            one is serving with this broker's id      exit
  *  bound            otherwise                                 connect to those of the same cluster
@@ -35,7 +35,7 @@ import java.util.stream.Stream;
  * The configuration selects the voters only for a bootstrap.
  */
 final class FormationRules {
-    /** How long a quorum waits for contacts that do not respond, since they may be starting. */
+    /** How long a bootstrap waits for addresses from DNS that do not respond, since they may be starting. */
     static final Duration WAIT_FOR_ALL = Duration.ofSeconds(5);
 
     /** How long a restarted broker waits for silent contacts, which could report that it is fenced. */
@@ -78,8 +78,7 @@ final class FormationRules {
      * Creates the rules for one round of probes.
      *
      * @param hasSeeds whether the configuration names seeds, by a list or by a DNS name
-     * @param seeds the contacts of which a bootstrap needs a majority: the listed seeds and the peers looking for this
-     *     broker
+     * @param seeds the contacts that a bootstrap needs: the listed seeds and the peers looking for this broker
      * @param contacts all addresses that are probed, including the seeds
      * @param responses the latest status from each contact that responds
      * @param securityMismatches the addresses at which a process runs whose security settings do not match
@@ -140,7 +139,7 @@ final class FormationRules {
                     + " settings, or stop those brokers");
         }
         List<BrokerStatus> present = withSelf(eligiblePeers());
-        if (!hasQuorum(present)) {
+        if (!mayBootstrap(present)) {
             return new Wait(missingQuorum(present));
         }
         boolean allRespond = responses.keySet().containsAll(contacts);
@@ -254,7 +253,7 @@ final class FormationRules {
 
     /** Returns whether this broker may form a cluster with the support of these peers. */
     boolean isSupportedBy(List<BrokerStatus> supporters) {
-        return hasQuorum(withSelf(supporters));
+        return mayBootstrap(withSelf(supporters));
     }
 
     /** Returns the record of a new cluster that this broker bootstraps with these supporters. */
@@ -274,25 +273,24 @@ final class FormationRules {
     }
 
     /**
-     * A bootstrap needs a majority of the configured voters and of the seeds.
+     * A bootstrap needs all configured voters and all seeds. A majority is not enough: it could have lost its disks,
+     * while the broker that is still down has the cluster's data.
      */
-    private boolean hasQuorum(List<BrokerStatus> present) {
-        Set<Integer> ids = idsOf(present);
+    private boolean mayBootstrap(List<BrokerStatus> present) {
         Set<String> nodes = present.stream().map(BrokerStatus::nodeId).collect(Collectors.toSet());
-        long seedsPresent = seeds.stream()
-                .flatMap(seed -> Stream.ofNullable(responses.get(seed)))
-                .filter(seed -> nodes.contains(seed.nodeId()))
-                .count();
         return self.configuredVoters().contains(self.brokerId())
-                && isMajority(ids, self.configuredVoters())
-                && (seeds.isEmpty() || seedsPresent > seeds.size() / 2);
+                && idsOf(present).containsAll(self.configuredVoters())
+                && seeds.stream().map(responses::get).allMatch(seed -> seed != null && nodes.contains(seed.nodeId()));
     }
 
     private String missingQuorum(List<BrokerStatus> present) {
         List<String> problems = new ArrayList<>();
         if (self.cluster().isEmpty()) {
-            problems.add("no cluster found. To bootstrap one, a majority of the seeds and of the metadata voters "
-                    + self.configuredVoters() + " must be running");
+            problems.add("no cluster found. To bootstrap one, all seeds and all of the metadata voters "
+                    + self.configuredVoters()
+                    + " must be running, because a missing one may have the data of an existing"
+                    + " cluster. Start them. For a new cluster of fewer brokers, list only those in"
+                    + " millrace.cluster.seeds and millrace.cluster.metadata-voters");
         } else {
             problems.add("a majority of the metadata voters "
                     + newest(present).members().voters() + " must be running");

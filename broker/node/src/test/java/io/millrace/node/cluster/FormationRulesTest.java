@@ -89,17 +89,32 @@ class FormationRulesTest {
     }
 
     @Test
-    void lowestVoterOfMajorityBootstrapsAfterWaitingForOthers() {
-        FormationRules two = rules(empty(2, 1, 2, 3), empty(3, 1, 2, 3));
-        assertThat(two.next(FormationRules.WAIT_FOR_ALL.minusMillis(1), DELAY)).isInstanceOf(Wait.class);
-        assertThat(two.next(FormationRules.WAIT_FOR_ALL, DELAY)).isEqualTo(new Form());
-        assertThat(next(empty(3, 1, 2, 3), empty(2, 1, 2, 3))).isInstanceOf(Wait.class);
+    void lowestVoterBootstrapsWhenAllVotersRun() {
+        assertThat(rules(empty(1, 1, 2, 3), empty(2, 1, 2, 3), empty(3, 1, 2, 3))
+                        .next(DELAY, DELAY))
+                .isEqualTo(new Form());
+        assertThat(next(empty(2, 1, 2, 3), empty(1, 1, 2, 3), empty(3, 1, 2, 3)))
+                .isInstanceOf(Wait.class);
+    }
+
+    @Test
+    void emptyMajorityWaitsForTheVoterThatMayHaveTheData() {
+        assertThat(waitReason(next(empty(1, 1, 2, 3), empty(2, 1, 2, 3))))
+                .contains(
+                        "all of the metadata voters [1, 2, 3]",
+                        "found brokers [1, 2]",
+                        "no response from host-3:9192",
+                        "list only those");
+        seeds = Set.of(1, 2);
+        assertThat(next(empty(1, 1, 2, 3), empty(2, 1, 2, 3))).isInstanceOf(Wait.class);
+        assertThat(next(empty(1, 1), empty(2, 1))).isEqualTo(new Form());
     }
 
     @Test
     void contactWithOtherSecuritySettingsPreventsABootstrap() {
         securityMismatches = Set.of(SampleStatuses.http(9));
-        assertThat(next(empty(1, 1, 2, 3), empty(2, 1, 2, 3))).isEqualTo(new Form());
+        assertThat(next(empty(1, 1), empty(2, 1), empty(3, 1))).isEqualTo(new Form());
+
         securityMismatches = Set.of(SampleStatuses.http(3));
         assertThat(waitReason(next(empty(1, 1, 2, 3), empty(2, 1, 2, 3))))
                 .contains("security settings", SampleStatuses.http(3).toString());
@@ -113,7 +128,8 @@ class FormationRulesTest {
     }
 
     @Test
-    void bootstrapNeedsMajorityOfVotersAndOfSeeds() {
+    void bootstrapNeedsAllVotersAndAllSeeds() {
+        assertThat(waitReason(next(empty(1, 1), empty(2, 1)))).contains("no response from host-3:9192");
         assertThat(waitReason(next(empty(1, 1)))).contains("no response from host-2:9192, host-3:9192");
         seeds = Set.of(1, 4, 5);
         assertThat(next(empty(1, 1, 2, 3), empty(4, 1, 2, 3), empty(5, 1, 2, 3)))
@@ -123,11 +139,12 @@ class FormationRulesTest {
     @Test
     void onlyDirectoriesOfSupportingVotersAreRecordedAtBootstrap() {
         FormationRules rules = rules(empty(1, 1, 2, 3), empty(2, 1, 2, 3), empty(3, 1, 2, 3), empty(4, 1, 2, 3));
-        assertThat(rules.isSupportedBy(List.of(empty(4, 1, 2, 3)))).isFalse();
-        List<BrokerStatus> supporters = List.of(empty(2, 1, 2, 3), empty(4, 1, 2, 3));
+        assertThat(rules.isSupportedBy(List.of(empty(2, 1, 2, 3), empty(4, 1, 2, 3))))
+                .isFalse();
+        List<BrokerStatus> supporters = List.of(empty(2, 1, 2, 3), empty(3, 1, 2, 3), empty(4, 1, 2, 3));
         assertThat(rules.isSupportedBy(supporters)).isTrue();
         assertThat(rules.newCluster("id", supporters).identity().bootstrapDirectoryIds())
-                .containsExactly("directory-1", "directory-2");
+                .containsExactly("directory-1", "directory-2", "directory-3");
     }
 
     @Test

@@ -48,6 +48,8 @@ class LostBrokersTest {
     void clusterSurvivesDrainBrokerLossAndQuorumLossWithoutLosingRecords(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 4, LostBrokersTest::configuration)) {
             // The controller runs on the oldest member, and this test needs it on one of the first three.
+            List<String> seeds = List.of(cluster.seeds().split(",", -1)).subList(0, VOTERS);
+            cluster.addEnvironment(Map.of("MILLRACE_CLUSTER_SEEDS", String.join(",", seeds)));
             cluster.startAll(List.of(1, 2, 3));
             cluster.startAll(List.of(DRAINED));
             logPhase("start");
