@@ -6,6 +6,8 @@
   </appender>
   <!-- The simulations replay the redo log, and make it fail, thousands of times. -->
   <logger name="io.millrace.raft.log.redo" level="ERROR"/>
+  <!-- The simulation of wrong disks quarantines thousands of logs. -->
+  <logger name="io.millrace.raft.runtime.DiskLogLocation" level="OFF"/>
   <root level="INFO">
     <appender-ref ref="STDOUT"/>
   </root>

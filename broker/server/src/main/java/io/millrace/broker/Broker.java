@@ -43,6 +43,9 @@ public final class Broker implements AutoCloseable {
     /** Shutdown reason: a detached broker restarts. */
     record Rejoin() implements CoordinatedShutdown.Reason {}
 
+    /** Shutdown reason: the data directory lacks what this broker has promised to others. */
+    record OutdatedDirectory() implements CoordinatedShutdown.Reason {}
+
     /** Shutdown reason: the owner called {@link Broker#close()}. */
     private enum Closed implements CoordinatedShutdown.Reason {
         INSTANCE
@@ -65,13 +68,15 @@ public final class Broker implements AutoCloseable {
             /** The disk was full, and the broker could not continue without writing. */
             OUT_OF_SPACE,
             /** A write to the journal or to the metadata log failed for another reason. */
-            DISK_ERROR;
+            DISK_ERROR,
+            /** The data directory was an older copy, or had been replaced. Its replicas will rejoin without a vote. */
+            OUTDATED;
 
             /**
              * Returns whether the broker can rejoin the cluster after a restart, provided that its disk works.
              */
             public boolean isRestartable() {
-                return this == REJOINING || this == OUT_OF_SPACE || this == DISK_ERROR;
+                return this == REJOINING || this == OUT_OF_SPACE || this == DISK_ERROR || this == OUTDATED;
             }
         }
     }
@@ -188,6 +193,9 @@ public final class Broker implements AutoCloseable {
             return new Termination(
                     Termination.Kind.FAILED,
                     ComponentFailure.ofActor("/system/cluster", null).message());
+        }
+        if (reason.isPresent() && reason.get() instanceof OutdatedDirectory) {
+            return new Termination(Termination.Kind.OUTDATED, "The data directory was outdated");
         }
         if (reason.isPresent() && reason.get() instanceof Rejoin) {
             return new Termination(

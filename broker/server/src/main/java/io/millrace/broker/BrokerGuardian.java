@@ -13,6 +13,7 @@ import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.broker.listener.http.BrowserSessions;
 import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.listener.http.ManagementServer;
+import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.cluster.ClusterFormation;
@@ -24,6 +25,7 @@ import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.InvalidSettingsException;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.replicas.LeaderEvacuator;
+import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.KnownMembers;
 import io.millrace.node.storage.StartupException;
 import io.millrace.partition.replica.api.PartitionControl;
@@ -33,6 +35,7 @@ import io.millrace.partition.replica.remote.TieringCheck;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.log.storage.OutOfSpace;
+import io.millrace.raft.log.table.DirectoryAge;
 import io.millrace.raft.runtime.StorageFailure;
 import io.millrace.requests.Apis;
 import io.millrace.requests.health.HealthService;
@@ -51,6 +54,7 @@ import org.slf4j.LoggerFactory;
  */
 final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private static final Logger LOG = LoggerFactory.getLogger(BrokerGuardian.class);
+    private static final long REFUSAL_CHECK_TIMEOUT_MILLIS = 10_000;
 
     sealed interface Command {}
 
@@ -61,6 +65,11 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private record StorageFailed(String problem) implements Command {}
 
     private record RegistrationEnded(Registrar.Outcome outcome) implements Command {}
+
+    /** The metadata now has every change that preceded the controller's refusal, or could not be read in time. */
+    private record RefusalChecked(String reason) implements Command {}
+
+    private record DirectoryOutdated(DirectoryAge.Outdated evidence) implements Command {}
 
     /** @param listener the listener's setting and address, for the error message */
     private record BindFailed(String listener, Throwable cause) implements Command {}
@@ -128,6 +137,8 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         timers.startTimerWithFixedDelay(Tick.TIERING_CHECK, TieringCheck.INTERVAL);
 
         subscribeToEvents();
+        var unusedCheck =
+                node.replicas.registry().whenFilesChecked().thenRun(() -> readiness.markMet(Readiness.Condition.FILES));
         var unused = readiness.whenReady().thenRun(() -> resources.progress.onReady(system.executionContext()));
         ApiWiring api = new ApiWiring(context, resources, node, coordinators);
         this.health = api.health;
@@ -139,6 +150,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private void subscribeToEvents() {
         ActorContext<Command> context = getContext();
         node.metadata.subscribe(context.messageAdapter(MetadataView.State.class, MetadataChanged::new));
+        context.pipeToSelf(resources.age.whenOutdated(), (evidence, never) -> new DirectoryOutdated(evidence));
         context.getSystem()
                 .eventStream()
                 .tell(new EventStream.Subscribe<>(
@@ -189,6 +201,8 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 .onMessageEquals(Event.REJOIN, () -> shutDown(new Broker.Rejoin()))
                 .onMessage(MetadataChanged.class, this::onMetadataChanged)
                 .onMessage(RegistrationEnded.class, this::onRegistrationEnded)
+                .onMessage(RefusalChecked.class, this::onRefusalChecked)
+                .onMessage(DirectoryOutdated.class, this::onDirectoryOutdated)
                 .onMessageEquals(Tick.TIERING_CHECK, this::onTieringCheck)
                 .onMessage(Tick.class, this::onApplyRetention)
                 .onMessage(StorageFailed.class, failed -> shutDown(new Broker.DiskError(failed.problem())))
@@ -266,7 +280,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         }
         ClusterMetadata metadata = state.metadata();
         saveMembers(metadata);
-        if (state.caughtUp() && clusterFound) {
+        if (state.caughtUp() && clusterFound && checkDirectory(metadata)) {
             // The controller tiers no topic while a reachable broker lacks a store. A running broker therefore stops
             // here only if it was cut off at that time. As a leader, it could serve no history.
             Optional<String> problem = node.tiering.configurationProblem(metadata);
@@ -301,6 +315,36 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         return this;
     }
 
+    /**
+     * Returns whether the data directory is still usable. If the cluster has registered another one since, this one
+     * lacks the votes and acknowledgements of its successor.
+     */
+    private boolean checkDirectory(ClusterMetadata metadata) {
+        DataDirectory directory = resources.dataDirectory;
+        if (directory.isRegistered() && metadata.appliedIndex() >= directory.registeredAt()) {
+            metadata.broker(settings.brokerId())
+                    .map(BrokerRegistration::directoryId)
+                    .filter(registered -> !registered.equals(directory.directoryId()))
+                    .ifPresent(other -> resources.age.markOutdated("the cluster has replaced it with " + other));
+        }
+        return !resources.age.isOutdated();
+    }
+
+    /** The peer connections already send nothing. {@link ProcessResources} resets the directory when all is closed. */
+    private Behavior<Command> onDirectoryOutdated(DirectoryOutdated message) {
+        boolean hasRunReplicas = node.metadata.caughtUp();
+        LOG.error(
+                "The data directory {} is outdated, because {}. This happens after a restore from a copy or a volume"
+                        + " snapshot. The broker restarts, and its replicas cannot vote until they have caught up.{}"
+                        + " See \"A broker was started on an older copy\" in docs/guides/recovery.md",
+                settings.dataDir().toAbsolutePath(),
+                message.evidence().cause(),
+                hasRunReplicas
+                        ? " It has already taken part in the cluster, so acknowledged records may be lost."
+                        : "");
+        return shutDown(new Broker.OutdatedDirectory());
+    }
+
     /** The copy only helps the next start to find its peers, so a failed write does not stop the broker. */
     private void saveMembers(ClusterMetadata metadata) {
         try {
@@ -312,9 +356,14 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     private Behavior<Command> onRegistrationEnded(RegistrationEnded message) {
         if (message.outcome() instanceof Registrar.Refused rejected) {
-            return rejected.permanent()
-                    ? shutDown(new Broker.Misconfiguration(rejected.reason()))
-                    : refuseToRun(rejected.reason());
+            if (!rejected.permanent()) {
+                return refuseToRun(rejected.reason());
+            }
+            // The controller also refuses a directory that was replaced a moment ago, which is no reason to exit.
+            getContext()
+                    .pipeToSelf(
+                            node.metadataReader.read(REFUSAL_CHECK_TIMEOUT_MILLIS),
+                            (metadata, failure) -> new RefusalChecked(rejected.reason()));
         }
         if (message.outcome() instanceof Registrar.Registered registered) {
             try {
@@ -332,6 +381,10 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
             }
         }
         return this;
+    }
+
+    private Behavior<Command> onRefusalChecked(RefusalChecked refusal) {
+        return checkDirectory(node.metadata.current()) ? shutDown(new Broker.Misconfiguration(refusal.reason())) : this;
     }
 
     /** Notifies the local replicas. Each leader decides what to delete, and each replica what to compact. */

@@ -22,6 +22,7 @@ import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.LiveSettings;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.node.storage.StartupException;
+import io.millrace.raft.log.table.DirectoryAge;
 import io.millrace.raft.transport.PeerConnections;
 import io.millrace.requests.Apis;
 import io.millrace.requests.health.FileDescriptors;
@@ -46,10 +47,12 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
      *
      * @throws StartupException if a port is unavailable
      */
-    static BrokerListeners open(BrokerSettings settings, Supplier<String> clusterId, Optional<BrokerTls> tls) {
+    static BrokerListeners open(
+            BrokerSettings settings, Supplier<String> clusterId, Optional<BrokerTls> tls, DirectoryAge age) {
         ConnectionLimits limits =
                 new ConnectionLimits(settings, FileDescriptors.ofProcess().max());
-        PeerConnections peers = ReplicationNetwork.open(settings, clusterId, limits.replicationConnectionsMax(), tls);
+        PeerConnections peers =
+                ReplicationNetwork.open(settings, clusterId, limits.replicationConnectionsMax(), tls, age);
         return new BrokerListeners(
                 peers,
                 new ClientListener(limits.clients(), tls.map(source -> ClientTls.create(source::newClientPortEngine))),

@@ -58,6 +58,7 @@ import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.raft.log.cache.CacheBudget;
 import io.millrace.raft.log.cache.OpenLogs;
+import io.millrace.raft.log.cache.ReadAheadCache;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.runtime.ElectionLimiter;
@@ -134,7 +135,11 @@ final class NodeWiring {
         this.liveSettings = new LiveSettings(settings, () -> metadata.current().brokerSettings());
         this.topics = new TopicLookup(metadata::current, resources.readiness);
 
-        this.openLogs = new OpenLogs(Optional.of(resources.redoLog), Optional.of(resources.replicaTable));
+        this.openLogs = new OpenLogs(
+                Optional.of(resources.redoLog),
+                Optional.of(resources.replicaTable),
+                member -> resources.dataDirectory.ownerOf(member.group()),
+                new ReadAheadCache(ReadAheadCache.SLOTS));
         this.orphans =
                 new OrphanedReplicaCleaner(resources.dataDirectory.path(), settings.brokerId(), metadata, openLogs);
         this.caches = new CacheBudget(settings.cache());

@@ -18,21 +18,29 @@ import io.millrace.node.security.audit.AuditLog;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.NativeLibraries;
+import io.millrace.node.storage.StartupException;
 import io.millrace.raft.journal.JournalListener;
 import io.millrace.raft.log.redo.RedoLog;
 import io.millrace.raft.log.storage.DiskOperations;
+import io.millrace.raft.log.table.DirectoryAge;
 import io.millrace.raft.log.table.ReplicaTable;
 import io.millrace.raft.transport.PeerId;
 import io.millrace.raft.transport.PeerMessaging;
 import io.millrace.requests.health.Readiness;
 import io.millrace.requests.metrics.BrokerMetrics;
+import java.io.IOException;
+import java.security.SecureRandom;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** What a broker opens before its actor system starts, and closes after that system has terminated. */
 final class ProcessResources implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ProcessResources.class);
+
     final BrokerSettings settings;
     final RejoinPolicy rejoinPolicy;
     final DataDirectory dataDirectory;
@@ -43,6 +51,7 @@ final class ProcessResources implements AutoCloseable {
     final AuditLog audit;
     final ProgressMonitor progress;
     final ReplicaTable replicaTable;
+    final DirectoryAge age;
     final RedoLog redoLog;
     final JournalListener journalListener;
     final BrokerTiering tiering;
@@ -80,6 +89,9 @@ final class ProcessResources implements AutoCloseable {
             this.metrics = new BrokerMetrics(settings.metricsTopicsMax());
             closers.push(metrics::close);
             this.replicaTable = dataDirectory.startReplicaTable(diskOperations);
+            this.age = DirectoryAge.start(
+                    replicaTable, dataDirectory::isRegistered, System.currentTimeMillis(), new SecureRandom());
+            closers.push(() -> age.outdated().ifPresent(this::resetDirectory));
             closers.push(replicaTable::close);
             this.journalListener = new JournalListener(metrics::recordJournalFsync, diskOperations, replicaTable);
             this.redoLog = dataDirectory.startRedoLog(
@@ -90,8 +102,9 @@ final class ProcessResources implements AutoCloseable {
             closers.push(auditOutput::close);
             this.audit = new AuditLog(settings.brokerId(), auditOutput, metrics.requests()::recordDenial);
             closers.push(audit::flush);
-            this.listeners = BrokerListeners.open(settings, this::clusterId, tls);
+            this.listeners = BrokerListeners.open(settings, this::clusterId, tls, age);
             closers.push(listeners::close);
+            closers.push(this::announceLastPosition);
             listeners.enforceRevocations(metadata);
             this.progress = new ProgressMonitor(
                     new ProgressMonitor.Sources(dataDirectory, diskOperations, listeners.peers(), metadata),
@@ -104,6 +117,25 @@ final class ProcessResources implements AutoCloseable {
         } catch (RuntimeException e) {
             close();
             throw e;
+        }
+    }
+
+    /** Lets the peers recognize even a copy that was taken just before a graceful stop. */
+    private void announceLastPosition() {
+        try {
+            replicaTable.flush();
+            listeners.peers().pushHeartbeats();
+        } catch (IOException e) {
+            LOG.debug("Cannot flush the replica table", e); // Closing it reports the error.
+        }
+    }
+
+    private void resetDirectory(DirectoryAge.Outdated evidence) {
+        try {
+            dataDirectory.resetOutdated(evidence);
+        } catch (IOException | StartupException e) {
+            // The evidence is still there, so the next run finds the directory outdated again.
+            LOG.error("Cannot mark the replicas in the outdated data directory: {}", e.toString());
         }
     }
 

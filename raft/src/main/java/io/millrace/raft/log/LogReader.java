@@ -95,7 +95,7 @@ final class LogReader {
             if (!found.isEmpty() && frames.payloadBytes() > remaining) {
                 break;
             }
-            require(segment, frames, frames.readBody());
+            readEntry(segment, frames);
             found.add(frames.entry());
             remaining -= frames.payloadBytes();
             frames.advance();
@@ -127,7 +127,7 @@ final class LogReader {
                     if (remaining < 0) {
                         break;
                     }
-                    require(segment, frames, frames.readBody());
+                    readEntry(segment, frames);
                     found.add(frames.entry());
                 }
                 return found;
@@ -150,7 +150,8 @@ final class LogReader {
             }
             return readSegment(following, (file, sparse) -> {
                 FrameReader frames = framesFor(following, file, sparse, index, settings.indexIntervalBytes());
-                require(following, frames, frames.readHeader() && frames.readBody() && !frames.isFlushMarker());
+                require(following, frames, frames.readHeader() && !frames.isFlushMarker());
+                readEntry(following, frames);
                 return frames.nextOffset();
             });
         });
@@ -184,7 +185,8 @@ final class LogReader {
         int slot = sparse.floorOfOffset(offset);
         FrameReader frames = framesAt(segment, file, sparse, slot, settings.indexIntervalBytes());
         while (frames.index() <= lastIndex) {
-            require(segment, frames, frames.readHeader() && frames.readBody() && !frames.isFlushMarker());
+            require(segment, frames, frames.readHeader() && !frames.isFlushMarker());
+            readEntry(segment, frames);
             if (frames.nextOffset() > offset) {
                 return frames;
             }
@@ -253,7 +255,7 @@ final class LogReader {
                 boolean wanted = data && frames.nextOffset() > offset;
                 int average = (maxBytes - remaining + frames.payloadBytes()) / (ranges.size() + 1);
                 boolean full = wanted && (average < SLICED_BYTES_MIN || frames.payloadBytes() > remaining);
-                if (full || !frames.verifyBody()) {
+                if (full || !frames.verifyBody() || frames.term() != segment.termOf(frames.index())) {
                     break;
                 }
                 if (wanted) {
@@ -285,7 +287,8 @@ final class LogReader {
                     int slot = sparse.floorOfTimestamp(timestamp);
                     FrameReader frames = framesAt(segment, file, sparse, slot, settings.indexIntervalBytes());
                     while (frames.index() <= until) {
-                        require(segment, frames, frames.readHeader() && frames.readBody() && !frames.isFlushMarker());
+                        require(segment, frames, frames.readHeader() && !frames.isFlushMarker());
+                        readEntry(segment, frames);
                         if (frames.maxTimestamp(offsets) >= timestamp) {
                             return OptionalLong.of(frames.index());
                         }
@@ -427,6 +430,18 @@ final class LogReader {
         if (index < view.firstIndex()) {
             throw new EntriesUnavailableException("Entry " + index + " is no longer in the log in " + storage
                     + "; the first entry is " + view.firstIndex());
+        }
+    }
+
+    /**
+     * Reads and verifies the frame whose header has been read. A valid checksum is not enough. An older copy of the
+     * segment can have entries that were truncated since, and opening the log trusts the newer index file.
+     */
+    private void readEntry(Segment segment, FrameReader frames) throws IOException {
+        require(segment, frames, frames.readBody());
+        long expected = segment.termOf(frames.index());
+        if (frames.term() != expected) {
+            throw corrupted(segment, frames, "a frame of term " + frames.term() + " instead of " + expected);
         }
     }
 

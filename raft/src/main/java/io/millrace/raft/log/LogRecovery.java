@@ -2,6 +2,7 @@ package io.millrace.raft.log;
 
 import io.millrace.raft.log.segment.EntryFrame;
 import io.millrace.raft.log.segment.FrameReader;
+import io.millrace.raft.log.segment.LogOwner;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.segment.Segment;
@@ -35,14 +36,16 @@ final class LogRecovery {
     private final LogSettings settings;
     private final OffsetReader offsets;
     private final LongSupplier salts;
+    private final LogOwner owner;
 
     private long activeIndexedEnd;
 
-    LogRecovery(Storage storage, LogSettings settings, OffsetReader offsets, LongSupplier salts) {
+    LogRecovery(Storage storage, LogSettings settings, OffsetReader offsets, LongSupplier salts, LogOwner owner) {
         this.storage = storage;
         this.settings = settings;
         this.offsets = offsets;
         this.salts = salts;
+        this.owner = owner;
     }
 
     /**
@@ -109,7 +112,7 @@ final class LogRecovery {
         SegmentHeader header = new SegmentHeader(previous, baseOffset, salts.getAsLong());
         StorageFile file = storage.create(header.fileName());
         try {
-            file.write(header.encode(), 0);
+            file.write(header.encode().put(LogOwner.POSITION, owner.encode().array()), 0);
             file.flush();
             storage.syncDirectory();
             return new SegmentWriter(file, new Segment(header), SegmentHeader.BYTES);
@@ -329,6 +332,7 @@ final class LogRecovery {
             rewrite(file, 0, SegmentHeader.BYTES);
             changed = true;
         }
+        changed |= stampIfOwnerless(file);
         if (changed) {
             file.flush();
         }
@@ -336,6 +340,17 @@ final class LogRecovery {
             writer.writeFlushMarker();
         }
         return writer;
+    }
+
+    /** A torn stamp fails its own checksum, and is written again at the next recovery. */
+    private boolean stampIfOwnerless(StorageFile file) throws IOException {
+        byte[] header = new byte[SegmentHeader.BYTES];
+        file.read(ByteBuffer.wrap(header), 0);
+        boolean stamps = !owner.equals(LogOwner.NONE) && LogOwner.decode(header).equals(LogOwner.NONE);
+        if (stamps) {
+            file.write(owner.encode(), LogOwner.POSITION);
+        }
+        return stamps;
     }
 
     /**

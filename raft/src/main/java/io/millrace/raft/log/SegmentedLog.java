@@ -1,6 +1,7 @@
 package io.millrace.raft.log;
 
 import io.millrace.raft.log.redo.RedoLog;
+import io.millrace.raft.log.segment.LogOwner;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.segment.Segment;
@@ -60,13 +61,14 @@ public final class SegmentedLog implements Closeable {
     private volatile boolean closed;
     private volatile @Nullable Throwable failure;
 
-    SegmentedLog(
+    private SegmentedLog(
             Storage storage,
             LogSettings settings,
             OffsetReader offsets,
             LongSupplier salts,
             RedoLog.@Nullable Handle redo,
-            LogBound bound)
+            LogBound bound,
+            LogOwner owner)
             throws IOException {
         if (redo != null) {
             redo.barrier(); // Recovery may truncate the log.
@@ -81,7 +83,7 @@ public final class SegmentedLog implements Closeable {
         this.redo = redo;
         this.storage = storage;
         this.offsets = offsets;
-        this.appender = new SegmentAppender(storage, settings, offsets, salts, redo, bound);
+        this.appender = new SegmentAppender(storage, settings, offsets, salts, redo, bound, owner);
         this.reader = new LogReader(storage, settings, offsets, appender::view);
         this.snapshots = new StartSnapshotStore(storage, appender::view);
         try {
@@ -108,17 +110,26 @@ public final class SegmentedLog implements Closeable {
      *
      * @param redo lets the log share fsyncs with others, unless it is null
      * @param bound the log's row in the replica table. A shorter log still opens, but gets a {@code LossMark}.
+     * @param owner is written into the active segment and all later ones. The caller must first have used {@link
+     *     ClosedLog#checkOwner}.
+     * @param salts supplies a random number for each new segment
      */
     public static SegmentedLog openShared(
-            Storage storage, LogSettings settings, OffsetReader offsets, RedoLog.@Nullable Handle redo, LogBound bound)
+            Storage storage,
+            LogSettings settings,
+            OffsetReader offsets,
+            LongSupplier salts,
+            RedoLog.@Nullable Handle redo,
+            LogBound bound,
+            LogOwner owner)
             throws IOException {
-        return new SegmentedLog(storage, settings, offsets, SALTS::nextLong, redo, bound);
+        return new SegmentedLog(storage, settings, offsets, salts, redo, bound, owner);
     }
 
     /** Opens the log with a given source of segment salts, which makes simulations deterministic. */
     static SegmentedLog open(Storage storage, LogSettings settings, OffsetReader offsets, LongSupplier salts)
             throws IOException {
-        return new SegmentedLog(storage, settings, offsets, salts, null, LogBound.NONE);
+        return new SegmentedLog(storage, settings, offsets, salts, null, LogBound.NONE, LogOwner.NONE);
     }
 
     /** Returns whether the directory contains a log. A log whose deletion has started does not count. */

@@ -16,7 +16,12 @@ public interface MemberId {
 
     /** Returns the member's name in the journal. It is stored and is part of a file name, so it must never change. */
     default String persistenceId() {
-        return "raft|" + group() + "@" + brokerId();
+        return persistenceIdOf(group(), brokerId());
+    }
+
+    /** Returns the {@link #persistenceId} of a member that is known only by the name of its directory. */
+    static String persistenceIdOf(String group, int brokerId) {
+        return "raft|" + group + "@" + brokerId;
     }
 
     /** Returns the id of the same group's member on another broker. */

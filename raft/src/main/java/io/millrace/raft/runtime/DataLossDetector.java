@@ -22,6 +22,7 @@ import java.util.function.LongSupplier;
  * present   never created   log lost: the log is created durably before the first journal write
  * any       missing         log lost
  * present   corrupted       part of the log lost
+ * any       foreign         log lost
  * present   incomplete      acknowledged entries may be lost
  * present   present         nothing lost
  * </pre>
@@ -42,7 +43,9 @@ final class DataLossDetector {
         /** Readable, but it may end before an entry that it has acknowledged. */
         INCOMPLETE,
         /** Corrupted, and quarantined so that a new log can be created. */
-        CORRUPTED
+        CORRUPTED,
+        /** The log of another replica, which was quarantined too. */
+        FOREIGN
     }
 
     /**
@@ -168,6 +171,7 @@ final class DataLossDetector {
             case NEVER_CREATED -> found.isJournalEmpty() ? Optional.empty() : Optional.of("its log is missing");
             case MISSING -> Optional.of("its log is missing");
             case CORRUPTED -> Optional.of("its log was corrupt");
+            case FOREIGN -> Optional.of("its directory had the log of another replica");
             case INCOMPLETE -> Optional.of("its log may lack entries that it has acknowledged");
         };
     }

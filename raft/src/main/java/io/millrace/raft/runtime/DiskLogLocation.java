@@ -1,9 +1,11 @@
 package io.millrace.raft.runtime;
 
+import io.millrace.raft.log.ClosedLog;
 import io.millrace.raft.log.LogCorruptedException;
 import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.redo.RedoLog;
+import io.millrace.raft.log.segment.LogOwner;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.log.table.LogBound;
@@ -15,12 +17,13 @@ import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.runtime.DataLossDetector.LogState;
 import io.millrace.raft.snapshot.Snapshot;
 import java.io.IOException;
+import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A member's log on the broker's disk. It quarantines a corrupted log that can be rebuilt from other members. The
- * methods of {@link LogWriter.LogLocation} run on the writer's thread. The others do not block.
+ * A member's log on the broker's disk. It quarantines a corrupted or foreign log that can be rebuilt from other
+ * members. The methods of {@link LogWriter.LogLocation} run on the writer's thread. The others do not block.
  */
 final class DiskLogLocation implements LogWriter.LogLocation {
     private static final Logger LOG = LoggerFactory.getLogger(DiskLogLocation.class);
@@ -28,11 +31,17 @@ final class DiskLogLocation implements LogWriter.LogLocation {
     /** With fewer other members, the remaining ones do not form a quorum. */
     private static final int REBUILD_PEERS_MIN = 2;
 
+    private static final String FOREIGN_LOG_REMEDY =
+            "Stop the broker, and put this replica's own directory back. If that"
+                    + " is lost, move this one away, and see \"A replica has lost data\" in docs/guides/recovery.md";
+
     private final RaftGroup group;
     private final RaftContext context;
+    private final LongSupplier salts;
     private volatile LossMark lossMark = LossMark.NONE;
 
-    DiskLogLocation(RaftGroup group, RaftContext context) {
+    DiskLogLocation(RaftGroup group, RaftContext context, LongSupplier salts) {
+        this.salts = salts;
         this.group = group;
         this.context = context;
     }
@@ -70,7 +79,6 @@ final class DiskLogLocation implements LogWriter.LogLocation {
 
     @Override
     public LogWriter.Event open() throws IOException {
-        bound().clearSummary();
         if (!enterGeneration()) {
             return new LogWriter.Failed(
                     "its log no longer has the entries that the recovery chose; run 'millrace cluster recover' again",
@@ -78,25 +86,31 @@ final class DiskLogLocation implements LogWriter.LogLocation {
         }
         Storage storage = context.disk().storageOf(group.id());
         if (!SegmentedLog.exists(storage)) {
+            bound().clearSummary();
             return new LogWriter.Absent(bound().hasEntries() ? LogState.MISSING : LogState.NEVER_CREATED);
         }
         try {
             return open(storage, false);
         } catch (IOException error) {
-            if (error instanceof LogCorruptedException && group.otherMembers() < REBUILD_PEERS_MIN) {
-                return new LogWriter.Failed(
-                        "cannot open the log: " + error.getMessage() + " " + DataLossDetector.ACCEPT_LOSS_REMEDY,
-                        false);
-            } else if (LogCorruption.find(error).isEmpty() || group.otherMembers() < REBUILD_PEERS_MIN) {
-                throw error;
-            }
-            LOG.error(
-                    "{} has a corrupted log; quarantining it and rebuilding from the other replicas",
-                    group.id(),
-                    error);
-            quarantine();
-            return new LogWriter.Absent(LogState.CORRUPTED);
+            return onUnusable(error);
         }
+    }
+
+    private LogWriter.Event onUnusable(IOException error) throws IOException {
+        boolean isForeign = error instanceof LogCorruptedException corrupted && corrupted.isForeign();
+        if (error instanceof LogCorruptedException && group.otherMembers() < REBUILD_PEERS_MIN) {
+            String remedy = isForeign ? FOREIGN_LOG_REMEDY : DataLossDetector.ACCEPT_LOSS_REMEDY;
+            return new LogWriter.Failed("cannot open the log: " + error.getMessage() + " " + remedy, false);
+        } else if (LogCorruption.find(error).isEmpty() || group.otherMembers() < REBUILD_PEERS_MIN) {
+            throw error;
+        }
+        LOG.error(
+                "{} has a {} log; quarantining it and rebuilding from the other replicas",
+                group.id(),
+                isForeign ? "foreign" : "corrupted",
+                error);
+        quarantine();
+        return new LogWriter.Absent(isForeign ? LogState.FOREIGN : LogState.CORRUPTED);
     }
 
     /**
@@ -180,6 +194,10 @@ final class DiskLogLocation implements LogWriter.LogLocation {
     }
 
     private LogWriter.Opened open(Storage storage, boolean created) throws IOException {
+        // The check needs the summary. It must also precede recovery, which would adopt a foreign log.
+        new ClosedLog(storage).checkOwner(owner(), bound());
+        bound().clearSummary();
+
         // The metadata group must not queue behind records.
         RedoLog.Handle redo = context.openLogs()
                 .redoLog()
@@ -188,7 +206,8 @@ final class DiskLogLocation implements LogWriter.LogLocation {
                         shared.handle(group.id().group(), () -> context.disk().space() == DiskSpace.NORMAL))
                 .orElse(null);
 
-        SegmentedLog opened = SegmentedLog.openShared(storage, context.log(), group.offsets(), redo, bound());
+        SegmentedLog opened =
+                SegmentedLog.openShared(storage, context.log(), group.offsets(), salts, redo, bound(), owner());
         try {
             lossMark = LossMark.read(storage);
             return new LogWriter.Opened(opened, created, opened.startSnapshot());
@@ -196,6 +215,10 @@ final class DiskLogLocation implements LogWriter.LogLocation {
             opened.close();
             throw e;
         }
+    }
+
+    private LogOwner owner() {
+        return context.openLogs().ownerOf(group.id());
     }
 
     private LogBound bound() {
@@ -214,6 +237,7 @@ final class DiskLogLocation implements LogWriter.LogLocation {
 
     @Override
     public void quarantine() throws IOException {
+        bound().clearSummary();
         context.disk().quarantine(group.id());
     }
 }

@@ -471,7 +471,8 @@ final class LogWriter {
         listener.tell(new Failed(description + ": " + cause.getMessage(), ioError));
     }
 
-    private void close() {
+    /** Flushes and closes the log. */
+    void close() {
         discardIncoming();
         SegmentedLog open = log;
         log = null;

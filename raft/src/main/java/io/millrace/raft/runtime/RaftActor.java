@@ -98,7 +98,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         this.group = group;
         this.context = context;
         this.owner = owner;
-        this.location = new DiskLogLocation(group, context);
+        this.location = new DiskLogLocation(group, context, SECURE_RANDOM::nextLong);
         this.writer = actor.spawn(
                 LogWriter.create(
                         location,
@@ -288,6 +288,11 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     private void reportDataLoss(String loss) {
         actor.getLog()
                 .warn("{} cannot vote until it has caught up from the other replicas, because {}", group.id(), loss);
+        if (group.id().isMetadata()) {
+            actor.getLog()
+                    .warn("This broker starts when the metadata voters that have their data are a majority. If they"
+                            + " are not, see docs/guides/recovery.md");
+        }
         context.openLogs().onDataLoss(group.id(), loss);
     }
 

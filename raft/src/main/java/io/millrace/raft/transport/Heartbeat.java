@@ -1,5 +1,7 @@
 package io.millrace.raft.transport;
 
+import io.millrace.raft.log.table.DirectoryAge;
+import io.millrace.raft.model.DirectoryPosition;
 import io.millrace.raft.model.Payload;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -20,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param dataConnectionsMax the number of data connections that the sender accepts from one broker; 0 for release 2.0.0
  * @param windowBytes the limit for the receiver's {@link SendWindow} to the sender, which is sent in KiB; 0 for none,
  *     as before release 2.2.0
+ * @param age the last field, which release 2.2.0 ignores
  */
 record Heartbeat(
         long bootId,
@@ -28,7 +31,8 @@ record Heartbeat(
         List<Offer> offers,
         PeerHealth health,
         int dataConnectionsMax,
-        int windowBytes) {
+        int windowBytes,
+        DirectoryAge.Report age) {
     static final int BYTES_MAX = 1 << 20;
 
     /** Replaces the size of {@code direct} if the set is that of the previous heartbeat on the connection. */
@@ -52,6 +56,22 @@ record Heartbeat(
         }
     }
 
+    /** Creates a heartbeat that says nothing about the age of either directory. */
+    Heartbeat(
+            long bootId,
+            Payload state,
+            Set<Integer> direct,
+            List<Offer> offers,
+            PeerHealth health,
+            int dataConnectionsMax,
+            int windowBytes) {
+        this(bootId, state, direct, offers, health, dataConnectionsMax, windowBytes, DirectoryAge.Report.NONE);
+    }
+
+    Heartbeat withAge(DirectoryAge.Report report) {
+        return new Heartbeat(bootId, state, direct, offers, health, dataConnectionsMax, windowBytes, report);
+    }
+
     /**
      * Returns the frame with its length prefix.
      *
@@ -65,7 +85,7 @@ record Heartbeat(
                 .mapToInt(offer -> 20 + offer.peer.sizeBound() + offer.state.sizeBytes())
                 .sum();
         ByteBuffer frame = ByteBuffer.allocate(
-                27 + health.sizeBound() + state.sizeBytes() + Integer.BYTES * listed.size() + offerBytes);
+                59 + health.sizeBound() + state.sizeBytes() + Integer.BYTES * listed.size() + offerBytes);
         LengthPrefixed.putPayload(frame.putInt(0).putLong(bootId), state);
         frame.putInt(unchanged ? UNCHANGED : listed.size());
         listed.forEach(frame::putInt);
@@ -78,6 +98,8 @@ record Heartbeat(
         health.write(frame);
         frame.put((byte) dataConnectionsMax)
                 .putChar((char) Math.min(Character.MAX_VALUE, (windowBytes + 1_023L) / 1_024));
+        frame.putLong(age.stored().run()).putLong(age.stored().count());
+        frame.putLong(age.own().run()).putLong(age.own().count());
         return frame.putInt(0, frame.position() - Integer.BYTES).flip();
     }
 
@@ -100,10 +122,17 @@ record Heartbeat(
             PeerHealth health = frame.hasRemaining() ? PeerHealth.read(frame) : PeerHealth.UNKNOWN;
             int dataConnectionsMax = frame.hasRemaining() ? Byte.toUnsignedInt(frame.get()) : 0;
             int windowBytes = frame.hasRemaining() ? frame.getChar() * 1_024 : 0;
-            return new Heartbeat(bootId, state, direct, offers, health, dataConnectionsMax, windowBytes);
+            DirectoryAge.Report age = frame.hasRemaining()
+                    ? new DirectoryAge.Report(readPosition(frame), readPosition(frame))
+                    : DirectoryAge.Report.NONE;
+            return new Heartbeat(bootId, state, direct, offers, health, dataConnectionsMax, windowBytes, age);
         } catch (BufferUnderflowException e) {
             throw new IllegalArgumentException("Truncated heartbeat", e);
         }
+    }
+
+    private static DirectoryPosition readPosition(ByteBuffer frame) {
+        return new DirectoryPosition(frame.getLong(), frame.getLong());
     }
 
     private static Payload readState(ByteBuffer frame) {

@@ -156,6 +156,11 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
         try {
             if (handshakeSent && channel.isOpen()) {
                 Heartbeat received = Heartbeat.parse(((ByteBuf) message).nioBuffer(), heartbeat);
+                // The first heartbeat establishes the link, on which an outdated broker must not send a vote.
+                if (handshake.kind() == Handshake.Kind.MAIN && !monitor.checkAge(handshake.to(), received)) {
+                    close();
+                    return;
+                }
                 heardMillis = monitor.nowMillis();
                 heartbeat = received;
                 link.onHeartbeat(handshake.kind(), received);

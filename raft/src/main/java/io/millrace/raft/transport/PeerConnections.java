@@ -5,6 +5,7 @@ import io.millrace.common.net.PeriodicTask;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.common.net.ReceiveMemoryPool;
 import io.millrace.common.pacing.Backoff;
+import io.millrace.raft.log.table.DirectoryAge;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.routing.GroupKey;
 import io.netty.bootstrap.ServerBootstrap;
@@ -74,6 +75,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
      * @param timeout the silence after which a broker is no longer alive
      * @param clusterId returns an empty string until the id is known; no connections are made until then
      * @param tls empty for plaintext connections without authentication
+     * @param age exchanges the positions of the data directories in heartbeats; empty for a peer without a directory
      */
     public record Settings(
             InetSocketAddress listen,
@@ -82,7 +84,8 @@ public final class PeerConnections implements PeerTransport, Closeable {
             Duration timeout,
             Supplier<String> clusterId,
             Limits limits,
-            Optional<PeerTls> tls) {
+            Optional<PeerTls> tls,
+            Optional<DirectoryAge> age) {
         Duration tick() {
             return timeout.dividedBy(TICKS_PER_TIMEOUT);
         }
@@ -241,6 +244,11 @@ public final class PeerConnections implements PeerTransport, Closeable {
     /** Sets the {@link PeerRoute#state} that the other brokers see for this one. It may have up to 512 bytes. */
     public void announce(Payload state) {
         monitor.setState(state);
+        pushHeartbeats();
+    }
+
+    /** Sends a heartbeat to each connected broker, without waiting for its next ping. */
+    public void pushHeartbeats() {
         listener.pushHeartbeats();
     }
 
@@ -363,7 +371,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
     }
 
     private boolean sendOn(@Nullable OutboundConnection connection, FrameHeader header, List<ByteBuffer> message) {
-        if (connection == null) {
+        if (connection == null || monitor.isOutdated()) {
             return false;
         }
         // Relayed frames must not displace this broker's own, so they get only half of a lane.
@@ -415,7 +423,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
     private final class Inbound implements PeerListener.Owner {
         @Override
         public boolean admit(PeerId peer) {
-            boolean admitted = addPeer(peer);
+            boolean admitted = !monitor.isOutdated() && addPeer(peer);
             if (admitted) {
                 EventLoops.submit(controlLoop, () -> connectBack(peer));
             }
@@ -477,7 +485,8 @@ public final class PeerConnections implements PeerTransport, Closeable {
         if (link != null) {
             peer.refuses = !link.wasAnswered() && (peer.refuses || !link.isOpen());
         }
-        if (now - peer.knownMillis > FORGET_AFTER_MILLIS && peers.remove(brokerId, peer)) {
+        boolean isDropped = now - peer.knownMillis > FORGET_AFTER_MILLIS || monitor.isOutdated();
+        if (isDropped && peers.remove(brokerId, peer)) {
             peer.disconnect();
             listener.disconnect(brokerId);
         } else if (link == null || !link.isOpen()) {

@@ -2,11 +2,13 @@ package io.millrace.raft.transport;
 
 import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.RunningClock;
+import io.millrace.raft.log.table.DirectoryAge;
 import io.millrace.raft.model.Payload;
 import io.netty.channel.EventLoop;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -27,6 +29,7 @@ final class PeerMonitor {
     private final ReceiverRegistry receivers;
     private final List<Consumer<Map<Integer, PeerRoute>>> subscribers = new ArrayList<>();
     private final PeerConnections.Limits limits;
+    private final Optional<DirectoryAge> age;
     private final Map<Integer, SendWindow> windows = new ConcurrentHashMap<>();
     private boolean updateScheduled;
     private volatile Map<Integer, PeerRoute> routes = Map.of();
@@ -37,6 +40,7 @@ final class PeerMonitor {
         this.clock = new RunningClock(System::nanoTime, settings.tick().multipliedBy(2));
         this.loop = loop;
         this.limits = settings.limits();
+        this.age = settings.age();
         this.receivers = receivers;
     }
 
@@ -98,7 +102,18 @@ final class PeerMonitor {
     }
 
     synchronized Heartbeat heartbeatFor(int brokerId) {
-        return liveness.heartbeatFor(brokerId, state, clock.millis());
+        Heartbeat heartbeat = liveness.heartbeatFor(brokerId, state, clock.millis());
+        return age.isPresent() ? heartbeat.withAge(age.get().reportFor(brokerId)) : heartbeat;
+    }
+
+    /** Checks a heartbeat of a main connection, and returns whether this broker may use that connection. */
+    boolean checkAge(int brokerId, Heartbeat heartbeat) {
+        return age.isEmpty() || age.get().onReport(brokerId, heartbeat.age());
+    }
+
+    /** Returns whether this broker's data directory is outdated. It then exchanges nothing with its peers. */
+    boolean isOutdated() {
+        return age.isPresent() && age.get().isOutdated();
     }
 
     synchronized void onHeartbeat(int brokerId, Heartbeat heartbeat) {

@@ -1,6 +1,7 @@
 package io.millrace.raft.log;
 
 import io.millrace.raft.log.redo.RedoLog;
+import io.millrace.raft.log.segment.LogOwner;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.storage.DiskReadException;
@@ -230,7 +231,7 @@ public final class SimulatedStorage implements Storage {
     public SegmentedLog openLog(
             LogSettings settings, OffsetReader offsets, LongSupplier salts, RedoLog.Handle redo, LogBound bound)
             throws IOException {
-        return new SegmentedLog(this, settings, offsets, salts, redo, bound);
+        return SegmentedLog.openShared(this, settings, offsets, salts, redo, bound, LogOwner.NONE);
     }
 
     /** Returns the total size of all files. */
@@ -296,6 +297,13 @@ public final class SimulatedStorage implements Storage {
         }
         copy.durableNames = new TreeMap<>(copy.names);
         return copy;
+    }
+
+    /** Durably replaces a file by a copy of the one in another directory, or deletes it if there is none. */
+    public synchronized void restore(String name, SimulatedStorage from) {
+        Inode copy = from.copy().names.get(name);
+        names.compute(name, (same, old) -> copy);
+        durableNames.compute(name, (same, old) -> copy);
     }
 
     public synchronized int flushes() {

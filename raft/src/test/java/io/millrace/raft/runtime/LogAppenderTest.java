@@ -7,6 +7,7 @@ import akka.actor.testkit.typed.javadsl.TestInbox;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.SimulatedStorage;
 import io.millrace.raft.log.redo.RedoFixture;
+import io.millrace.raft.log.segment.LogOwner;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.table.LogBound;
@@ -25,7 +26,13 @@ class LogAppenderTest {
         RedoFixture redo = new RedoFixture(new SimulatedStorage(), name -> storage, 1 << 20, new Random(1));
 
         SegmentedLog log = SegmentedLog.openShared(
-                storage, LogSettings.DEFAULT, OffsetReader.recordBatches(), redo.handle("a"), LogBound.NONE);
+                storage,
+                LogSettings.DEFAULT,
+                OffsetReader.recordBatches(),
+                new Random()::nextLong,
+                redo.handle("a"),
+                LogBound.NONE,
+                LogOwner.NONE);
         TestInbox<LogWriter.Command> writer = TestInbox.create();
         LogAppender appender = new LogAppender(
                 log, writer.getRef(), TestInbox.<RaftCommand>create().getRef());

@@ -13,6 +13,7 @@ import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.SimulatedStorage;
 import io.millrace.raft.log.redo.RedoFixture;
 import io.millrace.raft.log.redo.RedoLog;
+import io.millrace.raft.log.segment.LogOwner;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.table.LogBound;
@@ -325,7 +326,13 @@ public class LogWriterTest {
         @Override
         public LogWriter.Opened create() throws IOException {
             SegmentedLog log = SegmentedLog.openShared(
-                    storage, LogSettings.DEFAULT, OffsetReader.withoutOffsets(), redoHandle, LogBound.NONE);
+                    storage,
+                    LogSettings.DEFAULT,
+                    OffsetReader.withoutOffsets(),
+                    new Random()::nextLong,
+                    redoHandle,
+                    LogBound.NONE,
+                    LogOwner.NONE);
             return new LogWriter.Opened(log, true, Optional.empty());
         }
 

@@ -9,6 +9,10 @@ import static io.millrace.raft.transport.PeerFixtures.write;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.raft.log.SimulatedStorage;
+import io.millrace.raft.log.table.DirectoryAge;
+import io.millrace.raft.log.table.ReplicaTable;
+import io.millrace.raft.model.DirectoryPosition;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.routing.GroupKey;
 import io.millrace.raft.routing.ReservedAddresses;
@@ -27,6 +31,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -84,6 +89,44 @@ class PeerConnectionsTest {
         sick.connections.announce(PeerHealth.UNKNOWN);
         healthy.awaitRoute(sick, sick);
         sick.awaitRoute(healthy, healthy);
+    }
+
+    @Test
+    void brokerOnAnOlderCopyNeverGetsARouteToThePeerThatKnows() throws Exception {
+        DirectoryAge witnessAge = ageOf(new SimulatedStorage());
+        SimulatedStorage directory = new SimulatedStorage();
+        ageOf(directory);
+        SimulatedStorage copy = directory.copy();
+        TestPeer witness = new TestPeer(1, witnessAge);
+        open.add(witness);
+        try (TestPeer original = new TestPeer(2, ageOf(directory))) {
+            original.connect(witness);
+            Await.until(
+                    "the position arrives",
+                    () -> !witnessAge.reportFor(2).stored().equals(DirectoryPosition.NONE));
+        }
+        assertThat(witness.unreachable.take()).isEqualTo(2);
+        DirectoryPosition seen = witnessAge.reportFor(2).stored();
+
+        DirectoryAge restoredAge = ageOf(copy);
+        TestPeer restored = new TestPeer(2, restoredAge);
+        open.add(restored);
+        List<Integer> routed = new CopyOnWriteArrayList<>();
+        restored.connections.subscribe(routes -> routed.addAll(routes.keySet()));
+        restored.connections.addPeer(witness.id());
+
+        assertThat(restoredAge.whenOutdated().toCompletableFuture().get().seen())
+                .isEqualTo(seen);
+        assertThat(restored.send(1)).isFalse();
+        assertThat(routed).isEmpty();
+        assertThat(witnessAge.reportFor(2).stored()).isEqualTo(seen);
+    }
+
+    private static DirectoryAge ageOf(SimulatedStorage directory) throws IOException {
+        ReplicaTable table = ReplicaTable.read(directory);
+        DirectoryAge age = DirectoryAge.start(table, () -> true, 0, new Random());
+        table.flush();
+        return age;
     }
 
     /** From nine brokers on, a timer paces the updates of the routes. */

@@ -1,5 +1,6 @@
 package io.millrace.raft.transport;
 
+import io.millrace.raft.log.table.DirectoryAge;
 import io.millrace.testing.Await;
 import io.millrace.testing.Ports;
 import java.io.DataInputStream;
@@ -66,6 +67,21 @@ final class TestPeer implements FrameReceiver, AutoCloseable {
 
     TestPeer(int brokerId, Duration timeout, Duration receiveTimeout, Optional<PeerTls> tls, int loops)
             throws IOException {
+        this(brokerId, timeout, receiveTimeout, tls, loops, Optional.empty());
+    }
+
+    TestPeer(int brokerId, DirectoryAge age) throws IOException {
+        this(brokerId, LONG_TIMEOUT, Duration.ofMinutes(5), Optional.empty(), THREADS, Optional.of(age));
+    }
+
+    private TestPeer(
+            int brokerId,
+            Duration timeout,
+            Duration receiveTimeout,
+            Optional<PeerTls> tls,
+            int loops,
+            Optional<DirectoryAge> age)
+            throws IOException {
         connections = PeerConnections.open(new PeerConnections.Settings(
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                 Optional.of("127.0.0.1"),
@@ -74,7 +90,8 @@ final class TestPeer implements FrameReceiver, AutoCloseable {
                 () -> PeerFixtures.CLUSTER,
                 new PeerConnections.Limits(
                         80 << 20, 64L << 20, 256L << 20, 32 << 20, receiveTimeout, HANDSHAKES_MAX, loops),
-                tls));
+                tls,
+                age));
         connections.register(PeerFixtures.GROUP, this);
         inBackground(() -> {
             while (true) {

@@ -3,6 +3,7 @@ package io.millrace.node.cluster;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.node.storage.StartupException;
+import io.millrace.raft.log.table.DirectoryAge;
 import io.millrace.raft.transport.PeerConnections;
 import io.millrace.raft.transport.PeerId;
 import java.io.IOException;
@@ -36,7 +37,11 @@ public final class ReplicationNetwork {
      * @throws StartupException if the port is unavailable
      */
     public static PeerConnections open(
-            BrokerSettings settings, Supplier<String> clusterId, long descriptorsMax, Optional<BrokerTls> tls) {
+            BrokerSettings settings,
+            Supplier<String> clusterId,
+            long descriptorsMax,
+            Optional<BrokerTls> tls,
+            DirectoryAge age) {
         BrokerSettings.Cluster cluster = settings.cluster();
         InetSocketAddress listen = new InetSocketAddress(cluster.bind().host(), cluster.bindReplicationPort());
         String outboundHost = settings.akka().getString(OUTBOUND_HOST);
@@ -63,7 +68,8 @@ public final class ReplicationNetwork {
                     cluster.peerTimeout(),
                     clusterId,
                     limits,
-                    tls.map(BrokerPeerTls::new)));
+                    tls.map(BrokerPeerTls::new),
+                    Optional.of(age)));
         } catch (IOException e) {
             throw new StartupException(
                     "millrace.cluster.replication-port: cannot listen on " + listen + ": " + e.getMessage(), e);

@@ -121,6 +121,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
         subscribe(CompactionCheck.class, CompactionCheck::nowMillis);
         subscribe(FrequentCheck.class, frequent -> frequent.check().nowMillis());
         context.pipeToSelf(registry.whenShardRunning(), (running, failure) -> Signal.REFRESH);
+        context.pipeToSelf(registry.whenFilesChecked(), (checked, failure) -> Signal.REFRESH);
         timers.startTimerWithFixedDelay(Signal.REFRESH, TICK);
         timers.startTimerWithFixedDelay(Signal.SLOW_TICK, SLOW_TICK);
     }
@@ -193,6 +194,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
         long appliedIndex = assignments.metadata().appliedIndex();
         if (latest.metadata().appliedIndex() == appliedIndex
                 || !latest.caughtUp()
+                || !registry.whenFilesChecked().isDone()
                 || !registry.host.isDirectoryRegistered()) {
             return;
         }

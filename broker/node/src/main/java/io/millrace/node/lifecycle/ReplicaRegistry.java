@@ -2,6 +2,7 @@ package io.millrace.node.lifecycle;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
+import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.quorum.MetadataView;
@@ -28,6 +29,7 @@ import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.storage.ReadOnlyStorage;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.routing.GroupKey;
+import io.millrace.raft.runtime.RaftContext;
 import io.millrace.raft.transport.PeerId;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -96,6 +98,7 @@ public final class ReplicaRegistry {
     volatile int takenSlots;
 
     private final Path directory;
+    private final StoredSummaries summaries;
     private final ActorRef<ReplicaManager.Command> manager;
 
     /** Starts the {@link ReplicaManager} as a child of {@code parent}. It blocks to list the replicas' directories. */
@@ -107,9 +110,19 @@ public final class ReplicaRegistry {
         this.resources = resources;
         this.sharding = new ReplicaSharding(parent.getSystem(), self.brokerId());
         this.directory = DataDirectory.replicasIn(services.settings().get().dataDir());
-        var assignments = new AssignmentTracker(
-                self.brokerId(), host, services, new StoredSummaries(directory, resources.openLogs()));
+        this.summaries = new StoredSummaries(
+                directory,
+                self.brokerId(),
+                resources.disk(),
+                resources.openLogs(),
+                parent.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(RaftContext.LOG_DISPATCHER)));
+        var assignments = new AssignmentTracker(self.brokerId(), host, services, summaries);
         this.manager = parent.spawn(ReplicaManager.create(this, assignments), "replica-lifecycle");
+    }
+
+    /** Completes when the stored summaries have been compared with the files. No replica is assigned before that. */
+    public CompletableFuture<?> whenFilesChecked() {
+        return summaries.whenChecked();
     }
 
     /** Completes when partitions can start on this broker. */

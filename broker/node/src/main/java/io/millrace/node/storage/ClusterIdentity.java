@@ -36,6 +36,11 @@ public record ClusterIdentity(
         this(clusterId, initialVoters, bootstrapDirectoryIds, List.of());
     }
 
+    /** Returns the id with which the cluster was bootstrapped, before any disaster recovery. */
+    public String originalId() {
+        return replacedClusterIds.isEmpty() ? clusterId : replacedClusterIds.get(0);
+    }
+
     /** Returns the identity of the cluster that replaces this one in a disaster recovery. */
     public ClusterIdentity successor(String newClusterId, int voter) {
         List<String> replaced = new ArrayList<>(replacedClusterIds);

@@ -13,9 +13,12 @@ import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.InvalidSettingsException;
 import io.millrace.raft.log.redo.RedoLog;
 import io.millrace.raft.log.redo.RedoReplay;
+import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskOperations;
 import io.millrace.raft.log.storage.FileStorage;
 import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.log.table.DirectoryAge;
 import io.millrace.raft.log.table.LossMark;
 import io.millrace.raft.log.table.ReplicaTable;
 import java.io.CharConversionException;
@@ -31,11 +34,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Function;
 import java.util.function.LongConsumer;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -152,6 +159,12 @@ public final class DataDirectory implements AutoCloseable {
 
     /** Durably binds this directory to the recovered cluster, and then deletes {@link #recoveryIntent()}. */
     public synchronized void completeRecovery(ClusterRecord cluster) throws IOException {
+        // The recovery has accepted the survivors as they are, even if they are copies of different ages.
+        try (ReplicaTable table = ReplicaTable.read(FileStorage.in(path))) {
+            if (table.damage().isEmpty()) {
+                table.forgetPeers();
+            }
+        }
         replace(metadata.withCluster(cluster));
         Files.delete(recoveryIntent());
         FileStorage.in(path).syncDirectory();
@@ -172,6 +185,42 @@ public final class DataDirectory implements AutoCloseable {
 
     public static Path replicasIn(Path dataDir) {
         return dataDir.resolve("replicas");
+    }
+
+    /** Returns the owner that the log in a subdirectory of {@link #replicas()} must name. */
+    public LogOwner ownerOf(String group) {
+        return metadata.ownerOf(group);
+    }
+
+    /** Returns {@link #ownerOf} for a directory that is not locked. Without a usable broker.json, no owner is known. */
+    public static Function<String, LogOwner> ownersIn(Path path) throws IOException {
+        try {
+            Optional<DirectoryMetadata> found = read(path);
+            return group -> found.map(metadata -> metadata.ownerOf(group)).orElse(LogOwner.NONE);
+        } catch (StartupException | InvalidSettingsException unusable) {
+            return group -> LogOwner.NONE;
+        }
+    }
+
+    /** Performs {@link DirectoryAge#reset}. The logs, the redo log and the replica table must be closed. */
+    public synchronized void resetOutdated(DirectoryAge.Outdated evidence) throws IOException {
+        Map<String, Storage> logs = new TreeMap<>();
+        RedoReplay.Logs all = RedoReplay.Logs.in(replicas(), Set.of());
+        for (String name : all.names()) {
+            if (!name.endsWith(Disk.QUARANTINE_SUFFIX)) {
+                all.find(name).ifPresent(log -> logs.put(name, log));
+            }
+        }
+        try (ReplicaTable table = ReplicaTable.read(FileStorage.in(path))) {
+            DirectoryAge.reset(
+                    table,
+                    brokerId(),
+                    logs,
+                    () -> replace(metadata.renewed()),
+                    evidence,
+                    System.currentTimeMillis(),
+                    new SecureRandom());
+        }
     }
 
     /**

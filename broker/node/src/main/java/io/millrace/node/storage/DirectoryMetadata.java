@@ -2,6 +2,8 @@ package io.millrace.node.storage;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.raft.log.segment.LogOwner;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
@@ -86,6 +88,31 @@ record DirectoryMetadata(
                 index,
                 secured,
                 featureLevel);
+    }
+
+    /** Returns the metadata of a directory that has a new id, and must register again. */
+    DirectoryMetadata renewed() {
+        return new DirectoryMetadata(
+                formatVersion,
+                brokerId,
+                UUID.randomUUID().toString(),
+                clusterName,
+                configuredVoters,
+                cluster,
+                null,
+                secured,
+                featureLevel);
+    }
+
+    /** Returns the owner that the log in a subdirectory of {@code replicas} must name, if that is known. */
+    LogOwner ownerOf(String group) {
+        try {
+            return cluster == null
+                    ? LogOwner.NONE
+                    : LogOwner.of(cluster.identity().originalId(), ReplicaId.parse(group + "@" + brokerId));
+        } catch (IllegalArgumentException notAReplica) {
+            return LogOwner.NONE;
+        }
     }
 
     DirectoryMetadata asSecured() {

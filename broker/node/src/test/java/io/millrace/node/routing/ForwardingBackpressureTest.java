@@ -60,6 +60,7 @@ class ForwardingBackpressureTest {
                     Duration.ofSeconds(30),
                     () -> "cluster",
                     new PeerConnections.Limits(4 << 20, 1 << 30, 1 << 30, 1 << 30, TIMEOUT, 8, 1),
+                    Optional.empty(),
                     Optional.empty()));
         } catch (IOException e) {
             throw new UncheckedIOException(e);

@@ -10,6 +10,7 @@ import java.util.concurrent.CompletionStage;
 public final class Readiness {
     /** A readiness condition. The constants are in the order in which they are usually met. */
     public enum Condition {
+        FILES("it has not checked the files of its passive replicas"),
         JOINED("it has not joined the cluster"),
         METADATA("it has not loaded the cluster metadata"),
         REGISTERED("the controller has not registered it"),

@@ -1,6 +1,7 @@
 package io.millrace.broker.recovery;
 
 import io.millrace.node.storage.DataDirectory;
+import io.millrace.raft.log.ClosedLog;
 import io.millrace.raft.log.LogCorruptedException;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.storage.DiskOperations;
@@ -42,12 +43,11 @@ final class AcceptLossCommand implements Callable<Integer> {
         try (DataDirectory data = DataDirectory.openForRecovery(directory);
                 ReplicaTable table = data.readReplicaTable(new DiskOperations())) {
             for (Path replica : OfflineLog.replicasIn(data.replicas())) {
+                String name = replica.getFileName().toString();
+                LogBound bound = LogBound.in(table, name);
                 try {
-                    accepted += accept(
-                                    replica,
-                                    LogBound.in(table, replica.getFileName().toString()))
-                            ? 1
-                            : 0;
+                    new ClosedLog(FileStorage.in(replica)).checkOwner(data.ownerOf(name), bound);
+                    accepted += accept(replica, bound) ? 1 : 0;
                 } catch (LogCorruptedException e) {
                     out.println(replica.getFileName() + ": no part is usable. " + e.getMessage()
                             + " With fewer than three replicas, use 'millrace cluster recover'.");

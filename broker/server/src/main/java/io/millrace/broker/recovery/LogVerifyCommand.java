@@ -1,6 +1,9 @@
 package io.millrace.broker.recovery;
 
+import io.millrace.node.storage.DataDirectory;
 import io.millrace.protocol.record.CorruptRecordBatchException;
+import io.millrace.raft.log.ClosedLog;
+import io.millrace.raft.log.segment.LogOwner;
 import io.millrace.raft.log.storage.ReadOnlyStorage;
 import io.millrace.raft.log.table.LogBound;
 import io.millrace.raft.log.table.ReplicaTable;
@@ -11,6 +14,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.function.Function;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -18,7 +22,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "verify",
         description =
-                "Check the checksums and the lengths of a stopped broker's logs. Exits with 1 if any log is damaged.")
+                "Check the owners, checksums and lengths of a stopped broker's logs. Exits with 1 if any is damaged.")
 final class LogVerifyCommand implements Callable<Integer> {
     private final PrintStream out;
 
@@ -39,12 +43,15 @@ final class LogVerifyCommand implements Callable<Integer> {
         boolean checksLengths = !OfflineLog.warnOfRedoLog(data, out) && Files.exists(data.resolve(ReplicaTable.FILE));
         Optional<ReplicaTable> table =
                 checksLengths ? Optional.of(ReplicaTable.read(new ReadOnlyStorage(data))) : Optional.empty();
+        Function<String, LogOwner> owners = DataDirectory.ownersIn(data);
         int failed = 0;
         for (Path replica : replicas) {
+            String name = replica.getFileName().toString();
+            LogBound bound = table.map(rows -> LogBound.in(rows, name)).orElse(LogBound.NONE);
             try (OfflineLog log = OfflineLog.open(replica)) {
+                new ClosedLog(new ReadOnlyStorage(replica)).checkOwner(owners.apply(name), bound);
                 OfflineLog.Summary found = log.verify();
-                Optional<String> loss = table.flatMap(rows ->
-                        LogBound.in(rows, replica.getFileName().toString()).lossAfter(found.last()));
+                Optional<String> loss = bound.lossAfter(found.last());
                 if (loss.isPresent()) {
                     throw new IOException("the log has lost data: " + loss.get());
                 }

@@ -17,6 +17,7 @@ import io.millrace.node.storage.ClusterIdentity;
 import io.millrace.node.storage.ClusterRecord;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.KnownMembers;
+import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.RecordBatches;
@@ -26,6 +27,7 @@ import io.millrace.raft.log.CompactedLogStore;
 import io.millrace.raft.log.CompactedLogWriter;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.log.SegmentedLog;
+import io.millrace.raft.log.segment.LogOwner;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.segment.SegmentIndex;
@@ -126,6 +128,21 @@ class OfflineToolsTest {
         assertThat(run(1, recover(1, ""))).contains(remedy);
 
         assertThat(files()).isEqualTo(before);
+    }
+
+    @Test
+    void logOfAnotherPartitionIsReportedAndNeverAccepted() throws IOException {
+        LogOwner other = LogOwner.of("old", new ReplicaId("payments", 9, 4, 1));
+        try (var file =
+                FileStorage.in(replica(1, ORDERS)).open(segment().getFileName().toString())) {
+            file.write(other.encode(), LogOwner.POSITION);
+        }
+        LossMark.suspect(FileStorage.in(replica(1, ORDERS)));
+
+        assertThat(run(1, "log verify " + data(1)))
+                .contains("FAILED  " + ORDERS, "partition 4 of the topic with id 9 on broker 1");
+        assertThat(run(1, "log accept-loss " + data(1))).contains("no part is usable", "belongs to another replica");
+        assertThat(LossMark.read(FileStorage.in(replica(1, ORDERS)))).isEqualTo(LossMark.SUSPECTED);
     }
 
     @Test

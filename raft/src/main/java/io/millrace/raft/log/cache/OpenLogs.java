@@ -2,6 +2,7 @@ package io.millrace.raft.log.cache;
 
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.redo.RedoLog;
+import io.millrace.raft.log.segment.LogOwner;
 import io.millrace.raft.log.table.LogBound;
 import io.millrace.raft.log.table.ReplicaTable;
 import io.millrace.raft.log.table.RowKind;
@@ -23,6 +24,7 @@ public final class OpenLogs {
 
     private final Optional<RedoLog> redoLog;
     private final Optional<ReplicaTable> table;
+    private final Function<MemberId, LogOwner> owners;
     private final Map<MemberId, String> dataLosses = new ConcurrentHashMap<>();
 
     /** Creates an instance whose logs share no fsyncs, and have no replica table. */
@@ -30,12 +32,18 @@ public final class OpenLogs {
         this(Optional.empty(), Optional.empty());
     }
 
+    /** Creates an instance whose logs name no owner. */
     public OpenLogs(Optional<RedoLog> redoLog, Optional<ReplicaTable> table) {
-        this(redoLog, table, new ReadAheadCache(ReadAheadCache.SLOTS));
+        this(redoLog, table, member -> LogOwner.NONE, new ReadAheadCache(ReadAheadCache.SLOTS));
     }
 
-    /** @param readAheadCache replaces the default cache, whose size depends on the heap */
-    public OpenLogs(Optional<RedoLog> redoLog, Optional<ReplicaTable> table, ReadAheadCache readAheadCache) {
+    /** @param owners returns the owner that a member's log must name */
+    public OpenLogs(
+            Optional<RedoLog> redoLog,
+            Optional<ReplicaTable> table,
+            Function<MemberId, LogOwner> owners,
+            ReadAheadCache readAheadCache) {
+        this.owners = owners;
         this.readAheadCache = readAheadCache;
         this.redoLog = redoLog;
         this.table = table;
@@ -58,6 +66,10 @@ public final class OpenLogs {
                                         .position()
                                 > 0)
                         .isPresent();
+    }
+
+    public LogOwner ownerOf(MemberId replica) {
+        return owners.apply(replica);
     }
 
     /** Removes the rows of a replica whose files have been deleted. Blocks. */

@@ -19,7 +19,7 @@ import java.util.function.Supplier;
  */
 public final class ReadAheadCache {
     /** Sixteen keep a fast disk busy. A heap above 1 GiB gets more, which use up to 1/64 of it by default. */
-    static final int SLOTS =
+    public static final int SLOTS =
             (int) Math.max(16, Math.min(128, Runtime.getRuntime().maxMemory() >> 26));
 
     /** The number of requests per slot after which the oldest unclaimed slot may be evicted. */

@@ -58,6 +58,10 @@ final class RedoFile implements Closeable {
         return SegmentHeader.digits(number) + "-" + HexFormat.of().toHexDigits(salt) + ".redo";
     }
 
+    static long numberOf(String name) {
+        return Long.parseLong(name, 0, name.indexOf('-'), 10);
+    }
+
     /** Returns the names of the files, oldest first. */
     static List<String> names(Storage directory) throws IOException {
         return directory.list().stream()
@@ -123,7 +127,7 @@ final class RedoFile implements Closeable {
 
     /** Returns this file's number, and the position after the last group that was appended or read. */
     LowerBound end() {
-        return new LowerBound(Long.parseLong(name, 0, name.indexOf('-'), 10), end);
+        return new LowerBound(numberOf(name), end);
     }
 
     private boolean isOneGroup(long start, long end) throws IOException {

@@ -104,6 +104,7 @@ public final class RedoLog implements AutoCloseable {
     private final Storage directory;
     private final RedoReplay.Logs replicas;
     private final ReplicaTable table;
+    private final ObsoleteFiles obsoleteFiles;
     private final long bytesMax;
     private final Threads threads;
     private final LongSupplier salts;
@@ -137,6 +138,7 @@ public final class RedoLog implements AutoCloseable {
     private final List<String> names = new ArrayList<>();
     private @Nullable RedoFile current;
     private long lastFileNumber;
+    private boolean hasCreatedFile;
     private boolean hasSpare;
     private boolean closed;
 
@@ -152,6 +154,8 @@ public final class RedoLog implements AutoCloseable {
         this.directory = directory;
         this.replicas = replicas;
         this.table = table;
+        this.obsoleteFiles = new ObsoleteFiles(table);
+        this.lastFileNumber = obsoleteFiles.lastNumber();
         this.bytesMax = bytesMax;
         this.threads = threads;
         this.salts = salts;
@@ -428,9 +432,10 @@ public final class RedoLog implements AutoCloseable {
             throw new ClosedChannelException();
         }
         if (current == null) {
-            // File numbers start at 1 in each run. If file 5 of the previous run still existed, a replay would apply it
-            // after the new file 1, and overwrite newer entries.
-            Invariant.check(lastFileNumber > 0 || !RedoReplay.isPending(directory), "the redo log was not replayed");
+            // A file of the previous run can have a higher number than the new one. A replay would apply it later, and
+            // overwrite newer entries.
+            Invariant.check(hasCreatedFile || !RedoReplay.isPending(directory), "the redo log was not replayed");
+            hasCreatedFile = true;
             String name = RedoFile.nameOf(++lastFileNumber, salts.getAsLong());
             names.add(name);
             current = new RedoFile(name, create(name));
@@ -507,6 +512,7 @@ public final class RedoLog implements AutoCloseable {
             onFailure("checkpoint", e);
             return; // The timer retries.
         }
+        obsoleteFiles.addAll(obsolete); // before a log can skip its barrier, and truncate
         completed.forEach(logs::remove);
         writeLock.lock();
         try {

@@ -36,7 +36,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A redo log that has lost its end, or whole files, looks intact. The {@link ReplicaTable} covers this case. It
  * records how far each log had been written, so a log detects the loss when it opens. It also records the position of
- * the last barrier, so the replay can see whether the lost part had one.
+ * the last barrier, so the replay can see whether the lost part had one. Files that return from an older copy are
+ * {@linkplain ObsoleteFiles ignored}.
  */
 public final class RedoReplay {
     private static final Logger LOG = LoggerFactory.getLogger(RedoReplay.class);
@@ -116,8 +117,14 @@ public final class RedoReplay {
         if (!names.isEmpty()) {
             LOG.info("Replaying the redo log in {} after an unclean shutdown", directory);
             List<String> problems = new ArrayList<>();
+            ObsoleteFiles obsolete = new ObsoleteFiles(table);
+            List<String> current =
+                    names.stream().filter(name -> !obsolete.contains(name)).toList();
+            if (current.size() < names.size()) {
+                LOG.warn("Ignoring files in {} that come from an older copy of the redo log", directory);
+            }
             new RedoReplay(logs, table, log -> true)
-                    .replay(directory, names, (problem, oneGroup) -> problems.add(problem));
+                    .replay(directory, current, (problem, oneGroup) -> problems.add(problem));
             if (!problems.isEmpty()) {
                 LOG.error(
                         "The redo log has lost data: {}. The replicas on this broker cannot vote until they have"
@@ -132,6 +139,7 @@ public final class RedoReplay {
                 }
             }
             RedoFile.deleteInOrder(directory, names);
+            obsolete.addAll(names);
         }
         table.names(RowKind.REDO_BARRIER)
                 .forEach(name -> table.row(RowKind.REDO_BARRIER, name).remove());

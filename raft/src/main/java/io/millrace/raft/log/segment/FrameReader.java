@@ -124,7 +124,7 @@ public final class FrameReader {
         return view.get(at + EntryFrame.TYPE) == EntryFrame.FLUSH_MARKER;
     }
 
-    long term() {
+    public long term() {
         return view.getLong(at + EntryFrame.TERM);
     }
 

@@ -25,6 +25,7 @@ public final class FrameVerifier {
     private long index;
     private int payloadBytes;
     private long nextOffset;
+    private long term;
     private int checksum;
     private byte type;
 
@@ -56,6 +57,7 @@ public final class FrameVerifier {
         checksum = window.getInt(at + EntryFrame.CRC);
         payloadBytes = window.getInt(at + EntryFrame.LENGTH);
         nextOffset = window.getLong(at + EntryFrame.NEXT_OFFSET);
+        term = window.getLong(at + EntryFrame.TERM);
         type = window.get(at + EntryFrame.TYPE);
         return window.getLong(at + EntryFrame.INDEX) == index
                 && payloadBytes >= 0
@@ -97,6 +99,10 @@ public final class FrameVerifier {
 
     public long index() {
         return index;
+    }
+
+    public long term() {
+        return term;
     }
 
     public byte type() {

@@ -14,6 +14,8 @@ import org.jspecify.annotations.Nullable;
 public final class Segment {
     private final SegmentHeader header;
     private final String fileName;
+
+    /** Changed under its own lock, which readers take in {@link #termOf}. */
     private final List<TermStart> termStarts = new ArrayList<>(1);
 
     private final UnwrittenFrames unwritten = new UnwrittenFrames();
@@ -49,7 +51,9 @@ public final class Segment {
             sparse.add(index, nextOffset, maxTimestamp, position);
         }
         if (termStarts.isEmpty() || termStarts.get(termStarts.size() - 1).term() != term) {
-            termStarts.add(new TermStart(term, index));
+            synchronized (termStarts) {
+                termStarts.add(new TermStart(term, index));
+            }
         }
         last = new LogPosition(index, term);
         nextOffset = nextOffsetAfter;
@@ -161,6 +165,22 @@ public final class Segment {
     /** Returns where each term starts in this segment. The first entry always counts as a start. */
     public List<TermStart> termStarts() {
         return termStarts;
+    }
+
+    /** Returns the term of an entry of this segment. Thread-safe. */
+    public long termOf(long index) {
+        synchronized (termStarts) {
+            int low = 0;
+            for (int high = termStarts.size() - 1; low < high; ) {
+                int middle = (low + high + 1) >>> 1;
+                if (termStarts.get(middle).firstIndex() <= index) {
+                    low = middle;
+                } else {
+                    high = middle - 1;
+                }
+            }
+            return termStarts.get(low).term();
+        }
     }
 
     public SegmentSummary summary() {

@@ -102,6 +102,13 @@ public final class LogBound {
         return row == null ? Optional.empty() : row.summary();
     }
 
+    /** Returns the last entry of the log that the {@link #summary} describes, if there is one. */
+    public Optional<LogPosition> summarizedEnd() {
+        return row == null
+                ? Optional.empty()
+                : row.summary().map(any -> row.get()).map(end -> new LogPosition(end.position(), end.epoch()));
+    }
+
     /** Stores the summary of a closed log. Returns false unless the log is durable exactly up to this entry. */
     public boolean setSummary(LogPosition last, byte[] summary) {
         return row != null && row.setSummary(LowerBound.of(last), summary);

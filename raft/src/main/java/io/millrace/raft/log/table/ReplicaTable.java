@@ -4,6 +4,7 @@ import io.millrace.common.net.PeriodicTask;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.log.storage.StorageFile;
 import io.millrace.raft.log.table.TableFile.RowKey;
+import io.millrace.raft.model.DirectoryPosition;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -33,6 +34,8 @@ import org.slf4j.LoggerFactory;
  * <p>A failed write does not fail the replicas, because an old row is still a lower bound. The next {@link #flush}
  * writes all rows to a new file.
  *
+ * <p>The table also stores the history of its directory, and the positions of the peers, for {@link DirectoryAge}.
+ *
  * <p>Thread-safe. Reading a row never blocks, and changing one can block on the disk.
  */
 public final class ReplicaTable implements AutoCloseable {
@@ -45,10 +48,13 @@ public final class ReplicaTable implements AutoCloseable {
     /** The file is replaced when it exceeds twice its initial size by this much. */
     static final long GROWTH_BYTES_MAX = 1 << 20;
 
+    /** The number of broker ids for which positions are stored. A cluster has at most 1,024 brokers at a time. */
+    private static final int PEERS_MAX = 4_096;
+
     private final Storage directory;
     private final Optional<String> damage;
 
-    /** Changed only under the lock of this object, which also guards the next four fields. */
+    /** Changed only under the lock of this object, which also guards the next six fields. */
     private final Map<RowKey, LowerBound> rows = new ConcurrentHashMap<>();
 
     private final Map<RowKey, byte[]> summaries = new ConcurrentHashMap<>();
@@ -58,6 +64,17 @@ public final class ReplicaTable implements AutoCloseable {
     private final List<TableFile> files = new ArrayList<>();
 
     private long changeCount;
+
+    /** The current run, or 0 if an offline tool uses the table. */
+    private long run;
+
+    /** Whether a replica has changed a row since the count of the run was last raised. */
+    private boolean replicasChanged;
+
+    private volatile DirectoryPosition durablePosition = DirectoryPosition.NONE;
+
+    /** The peers' positions, by broker id. Event loops change them, so they reach their rows only in the next flush. */
+    private final Map<Integer, DirectoryPosition> peerPositions = new ConcurrentHashMap<>();
 
     /** Guards the fields below. Changes do not take it, so they never wait for an fsync of the table. */
     private final Object flushLock = new Object();
@@ -73,6 +90,11 @@ public final class ReplicaTable implements AutoCloseable {
         this.damage = load();
         if (damage.isPresent()) {
             summaries.clear(); // The lost changes may have removed them.
+            // A history without its end would look like that of an old copy.
+            rows.keySet().removeIf(ReplicaTable::isPosition);
+        }
+        for (String peer : names(RowKind.PEER)) {
+            peerPositions.put(Integer.valueOf(peer), positionIn(row(RowKind.PEER, peer)));
         }
     }
 
@@ -126,6 +148,68 @@ public final class ReplicaTable implements AutoCloseable {
             List.copyOf(summaries.keySet()).forEach(key -> stage(key, new Row(key).get(), null));
         }
         flush();
+    }
+
+    /** Returns the runs in the directory's history, the oldest first. */
+    List<Long> runs() {
+        return names(RowKind.RUN).stream().map(Long::valueOf).sorted().toList();
+    }
+
+    Row runRow(long number) {
+        return row(RowKind.RUN, Long.toString(number));
+    }
+
+    /** Adds a run to the history. Its count rises with each flush that covers a change of a replica. */
+    synchronized void beginRun(long number) {
+        run = number;
+        runRow(number).stageRaise(new LowerBound(number, 0));
+    }
+
+    /** Returns the position of the current run that the last flush has made durable. Does not block. */
+    DirectoryPosition durablePosition() {
+        return durablePosition;
+    }
+
+    /** Returns the last position that a peer has announced. Does not block. */
+    DirectoryPosition positionOf(int peer) {
+        return peerPositions.getOrDefault(peer, DirectoryPosition.NONE);
+    }
+
+    /** Stores a peer's position in the next flush. Does not block. */
+    void notePosition(int peer, DirectoryPosition position) {
+        if (!position.equals(DirectoryPosition.NONE)
+                && (peerPositions.size() < PEERS_MAX || peerPositions.containsKey(peer))) {
+            peerPositions.put(peer, position);
+        }
+    }
+
+    /** Durably removes the positions of all peers, so that this broker declares none of their directories outdated. */
+    public void forgetPeers() throws IOException {
+        peerPositions.clear();
+        names(RowKind.PEER).forEach(peer -> row(RowKind.PEER, peer).remove());
+        flush();
+    }
+
+    /** Returns this directory's position, which the flush in progress will make durable. */
+    private DirectoryPosition stagePositions() {
+        peerPositions.forEach((peer, position) ->
+                row(RowKind.PEER, peer.toString()).stageRaise(new LowerBound(position.run(), position.count())));
+        Row own = runRow(run);
+        // Positions do not count as changes. Otherwise idle brokers would make each other flush for ever.
+        if (replicasChanged && run != 0) {
+            own.stageRaise(new LowerBound(run, own.get().position() + 1));
+            replicasChanged = false;
+        }
+        return positionIn(own);
+    }
+
+    private static DirectoryPosition positionIn(Row row) {
+        LowerBound bound = row.get();
+        return new DirectoryPosition(bound.epoch(), bound.position());
+    }
+
+    private static boolean isPosition(RowKey key) {
+        return key.kind() == RowKind.RUN.code || key.kind() == RowKind.PEER.code;
     }
 
     /** The access to one row, which need not exist. */
@@ -223,6 +307,7 @@ public final class ReplicaTable implements AutoCloseable {
         apply(key, bound, summary);
         stagedChanges.writeBytes(TableFile.encode(key, bound, summary));
         changeCount++;
+        replicasChanged |= !isPosition(key);
     }
 
     private void apply(RowKey key, LowerBound bound, byte @Nullable [] summary) {
@@ -263,7 +348,9 @@ public final class ReplicaTable implements AutoCloseable {
             }
             long covered;
             TableFile current;
+            DirectoryPosition position;
             synchronized (this) {
+                position = stagePositions();
                 writeStaged();
                 covered = changeCount;
                 current = files.isEmpty() ? null : files.get(0);
@@ -282,6 +369,7 @@ public final class ReplicaTable implements AutoCloseable {
                 throw e;
             }
             flushedChangeCount = covered;
+            durablePosition = position;
         }
     }
 

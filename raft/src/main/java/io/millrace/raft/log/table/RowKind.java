@@ -17,7 +17,13 @@ public enum RowKind {
      * The latest reassignment that has involved a replica, named after its directory. The position is the index of the
      * metadata entry that started it.
      */
-    REASSIGNMENT(5);
+    REASSIGNMENT(5),
+    /** One start of the broker, named after the number of that run. The bound is the last position of that run. */
+    RUN(6),
+    /** Another broker, named after its id. The bound is the last position that it has announced for its directory. */
+    PEER(7),
+    /** The redo log, with an empty name. The position is the number of the last file that it has deleted. */
+    OBSOLETE_REDO(8);
 
     /** Stored in the file, so it must never change. */
     final byte code;

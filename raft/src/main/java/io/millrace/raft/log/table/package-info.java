@@ -5,6 +5,8 @@
  * <p>A file cannot prove its own length: a log that has lost its end looks like a shorter log. {@link ReplicaTable}
  * keeps that evidence in a second place. See also "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018).
  *
+ * <p>The table cannot prove its own age either. {@link DirectoryAge} keeps that evidence on the other brokers.
+ *
  * <p>The file {@code replica-table} is a header that is followed by changes of rows. The last change of a row is its
  * value. The changes are appended, so that one write covers all replicas that have shared an fsync. When the file has
  * grown large, it is replaced by one that has only the current values. All numbers are big-endian.

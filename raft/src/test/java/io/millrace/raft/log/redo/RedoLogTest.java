@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.SimulatedStorage;
+import io.millrace.raft.log.segment.LogOwner;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.segment.SegmentHeader;
@@ -49,8 +50,10 @@ class RedoLogTest {
                 directory,
                 LogSettings.DEFAULT,
                 OffsetReader.recordBatches(),
+                new Random()::nextLong,
                 redo.handle(name),
-                LogBound.in(redo.table, name));
+                LogBound.in(redo.table, name),
+                LogOwner.NONE);
     }
 
     private void append(SegmentedLog log) throws IOException {
@@ -78,6 +81,20 @@ class RedoLogTest {
         redo.commit();
 
         assertThatThrownBy(append.durable()::join).hasMessageContaining("the redo log was not replayed");
+    }
+
+    /** After a rollback, release 2.2.0 keeps the table's row, but numbers its files from 1. */
+    @Test
+    void deletedFileIsObsoleteButOneOfTheOlderReleaseIsNot() throws IOException {
+        append(open(storage, "a"));
+        String deleted = RedoFile.names(redo.storage).get(0);
+        ObsoleteFiles obsolete = new ObsoleteFiles(redo.table);
+        assertThat(obsolete.contains(deleted)).isFalse();
+
+        redo.log.checkpoint();
+
+        assertThat(obsolete.contains(deleted)).isTrue();
+        assertThat(obsolete.contains(RedoFile.nameOf(1, 7))).isFalse();
     }
 
     @Test
@@ -314,8 +331,10 @@ class RedoLogTest {
                         FileStorage.in(root.resolve("a")),
                         LogSettings.DEFAULT,
                         OffsetReader.recordBatches(),
+                        new Random()::nextLong,
                         real.handle("a", () -> true),
-                        LogBound.NONE)) {
+                        LogBound.NONE,
+                        LogOwner.NONE)) {
             beforeAppend = Files.readAllBytes(segment);
             real.policy().onGroup(2);
             log.appendShared(entries).orElseThrow().durable().join();
