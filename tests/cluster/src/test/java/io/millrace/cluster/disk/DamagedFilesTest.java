@@ -12,6 +12,7 @@ import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.cluster.ProcessCluster;
+import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.SettingsLoader;
 import io.millrace.node.storage.StartupException;
 import io.millrace.protocol.Bytes;
@@ -157,7 +158,8 @@ class DamagedFilesTest {
     @Tag("full")
     void damagedBrokerLosesNoRecord(Case each) throws Exception {
         each.damage().apply(each.kind(), cluster.dataOf(2), older);
-        if (each.kind().name().startsWith("JOURNAL")) {
+        if (each.kind().name().startsWith("JOURNAL")
+                || each.equals(new Case(FileKind.REPLICA_TABLE, FileDamage.OLDER_COPY))) {
             // Two replicas cannot repair a lost vote by themselves. They need 'millrace recover'.
             acknowledged.remove(new TopicPartition("pair", 0));
         }
@@ -174,7 +176,7 @@ class DamagedFilesTest {
         restartInTheWorstOrder(this::startEmbedded);
     }
 
-    /** Broker 2 cannot know that its whole directory is old, so the cluster forgets the new topic. */
+    /** Only broker 1 has seen the newer directory of broker 2. Without it, the cluster forgets the new topic. */
     @Test
     void replicaThatTheMetadataHasForgottenIsSetAside() throws Exception {
         copy(older, cluster.dataOf(2));
@@ -387,12 +389,27 @@ class DamagedFilesTest {
         var settings = SettingsLoader.load(
                 Optional.of(cluster.configOf(id)), Map.of(), Map.of("millrace.cache-heap-percent", "5"));
         try {
-            embedded.add(Broker.start(settings));
+            run(settings);
         } catch (StartupException refusal) {
             Path identity = cluster.dataOf(id).resolve("broker.json");
             assertThat(refusal).hasMessageContaining("run 'rm " + identity + "'");
             Files.delete(identity);
-            embedded.add(Broker.start(settings));
+            run(settings);
+        }
+    }
+
+    /** Like a process, the broker restarts after it has reset an outdated directory. */
+    private void run(BrokerSettings settings) {
+        synchronized (embedded) {
+            Broker broker = Broker.start(settings);
+            embedded.add(broker);
+            var unused = broker.whenTerminated().thenAcceptAsync(termination -> {
+                synchronized (embedded) {
+                    if (termination.kind() == Broker.Termination.Kind.OUTDATED && embedded.remove(broker)) {
+                        run(settings);
+                    }
+                }
+            });
         }
     }
 
@@ -407,11 +424,15 @@ class DamagedFilesTest {
     @AfterEach
     void stopBrokers() throws InterruptedException {
         cluster.killAll();
-        embedded.stream()
+        List<Broker> running;
+        synchronized (embedded) {
+            running = List.copyOf(embedded);
+            embedded.clear();
+        }
+        running.stream()
                 .map(broker -> CompletableFuture.runAsync(broker::close, task -> new Thread(task).start()))
                 .toList()
                 .forEach(CompletableFuture::join);
-        embedded.clear();
     }
 
     @AfterAll
@@ -461,16 +482,16 @@ class DamagedFilesTest {
         return subjects;
     }
 
-    private static Path replicaIn(Path data, TopicPartition partition) throws IOException {
+    static Path replicaIn(Path data, TopicPartition partition) throws IOException {
         try (Stream<Path> all = Files.list(data.resolve("replicas"))) {
-            return all.filter(path -> path.getFileName().toString().startsWith(partition + "~"))
+            return all.filter(path -> path.getFileName().toString().matches(partition + "~\\d+"))
                     .findFirst()
                     .orElseThrow();
         }
     }
 
     /** Replaces a directory by a copy of another. */
-    private static void copy(Path from, Path to) throws IOException {
+    static void copy(Path from, Path to) throws IOException {
         try (Stream<Path> paths = Files.walk(Files.createDirectories(to))) {
             for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
                 Files.delete(path);

@@ -1,0 +1,316 @@
+package io.millrace.cluster.disk;
+
+import static io.millrace.cluster.disk.DamagedFilesTest.copy;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import io.millrace.cluster.ProcessCluster;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.testing.Await;
+import io.millrace.testing.Ports;
+import java.io.IOException;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What operators and platforms do to whole directories and volumes, with three broker processes. */
+@SuppressWarnings("NullAway.Init")
+class WrongDiskTest {
+    private static final List<Integer> BROKERS = List.of(1, 2, 3);
+    private static final String OUTDATED = "is outdated, because";
+    private static final String MISMATCH = "differ from its summary";
+    private static final String SETTINGS =
+            "millrace { passivation.idle-time = 300 ms, leader-balance.enabled = off, cleanup-interval = 1 s }\n";
+
+    private final Map<String, List<String>> acknowledged = new HashMap<>();
+    private Path directory;
+    private ProcessCluster cluster;
+
+    @BeforeEach
+    void start(@TempDir Path temporary) throws Exception {
+        directory = temporary;
+        cluster = new ProcessCluster(directory, 3, id -> SETTINGS);
+        cluster.startAll();
+        administer("topic", "create", "orders", "--partitions", "1", "--replication-factor", "3");
+        produce("orders", 10);
+    }
+
+    @AfterEach
+    void stop() {
+        cluster.close();
+    }
+
+    @Test
+    @Tag("slow")
+    void restoredDirectoryAndForeignLogLoseNoRecord() throws Exception {
+        administer("topic", "create", "payments", "--partitions", "1", "--replication-factor", "3");
+        produce("payments", 30);
+        awaitPassive("orders");
+        awaitPassive("payments");
+        Path snapshot = directory.resolve("snapshot");
+        cluster.pause(2);
+        copy(cluster.dataOf(2), snapshot);
+        cluster.resume(2);
+
+        cluster.kill(3); // It misses the next records.
+        produce("payments", 10);
+        cluster.stop(2);
+        copy(snapshot, cluster.dataOf(2));
+        copy(replica(2, "payments"), replica(2, "orders"));
+
+        cluster.start(2);
+        awaitLog(2, OUTDATED + " broker 1 has seen a newer state");
+        cluster.start(3);
+
+        awaitHealthy();
+        assertThat(cluster.log(2))
+                .containsPattern("payments-0~\\d+@2 cannot vote")
+                .containsPattern("orders-0~\\d+@2 has a foreign log")
+                .contains("belongs to another replica");
+        assertThat(Path.of(replica(2, "orders") + ".damaged")).isDirectory();
+        assertAllRecordsSurviveWithout(1);
+        assertThat(cluster.log(1) + cluster.log(3)).doesNotContain(OUTDATED);
+    }
+
+    @Test
+    @Tag("full")
+    void foreignLogOfThePassiveLeaderIsNotSpread() throws Exception {
+        administer("topic", "create", "payments", "--partitions", "1", "--replication-factor", "3");
+        produce("payments", 30);
+        int leader = cluster.awaitLeader("orders", 0);
+        awaitPassive("orders");
+        cluster.stop(leader);
+        copy(replica(leader, "payments"), replica(leader, "orders"));
+        cluster.start(leader);
+
+        awaitHealthy();
+        assertThat(cluster.log(leader)).contains("belongs to another replica");
+        assertAllRecordsSurviveWithout(leader % 3 + 1);
+    }
+
+    @Test
+    @Tag("full")
+    void emptiedPassiveReplicaIsRepairedBeforeTheClusterIsHealthy() throws Exception {
+        awaitPassive("orders");
+        cluster.stop(2);
+        try (Stream<Path> files = Files.list(replica(2, "orders"))) {
+            for (Path segment :
+                    files.filter(file -> file.toString().endsWith(".log")).toList()) {
+                Files.write(segment, new byte[0]);
+            }
+        }
+        cluster.start(2);
+
+        awaitHealthy();
+        assertThat(cluster.log(2)).contains(MISMATCH);
+        assertAllRecordsSurviveWithout(1);
+    }
+
+    @Test
+    @Tag("full")
+    void emptyMajorityWaitsAndDoesNotHarmTheRealDirectories() throws Exception {
+        cluster.killAll();
+        for (int id : List.of(1, 2)) {
+            Files.move(cluster.dataOf(id), directory.resolve("unmounted-" + id));
+            cluster.start(id);
+        }
+        for (int id : List.of(1, 2)) {
+            Await.until("broker " + id + " waits for broker 3", () -> cluster.log(id)
+                    .lines()
+                    .anyMatch(line ->
+                            line.contains("all of the metadata voters") && line.contains("found brokers [1, 2]")));
+        }
+
+        cluster.start(3);
+        for (int id : List.of(1, 2)) {
+            awaitLog(id, "are a majority. If they are not, see docs/guides/recovery.md");
+            awaitLog(id, "Broker 3 is reachable");
+            awaitProblem(id, "REPLICA_LOST_DATA");
+            assertThat(health(id)).contains("BROKER_NOT_READY", "docs/guides/recovery.md");
+        }
+
+        for (int id : List.of(1, 2)) {
+            cluster.stop(id);
+            copy(directory.resolve("unmounted-" + id), cluster.dataOf(id));
+        }
+        cluster.startAll(List.of(1, 2));
+        awaitHealthy();
+        assertAllRecordsSurviveWithout(3);
+        assertThat(cluster.log(1) + cluster.log(2)).doesNotContain(OUTDATED);
+    }
+
+    @Test
+    @Tag("full")
+    void replacedDirectoryRejoinsWithoutAVote() throws Exception {
+        Path original = directory.resolve("original");
+        cluster.stop(2);
+        Files.move(cluster.dataOf(2), original);
+        cluster.startAll(List.of(2));
+        produce("orders", 10);
+        awaitHealthy();
+
+        // The peers' positions do not reveal this mixture. Only the metadata does.
+        cluster.stop(2);
+        Files.write(cluster.dataOf(2).resolve("broker.json"), Files.readAllBytes(original.resolve("broker.json")));
+        cluster.start(2);
+
+        awaitLog(2, OUTDATED + " the cluster has replaced it");
+        awaitHealthy();
+        assertAllRecordsSurviveWithout(1);
+    }
+
+    @Test
+    @Tag("full")
+    void secondProcessWithACopyOfARunningBrokerExitsAndHarmsNothing() throws Exception {
+        Path clone = directory.resolve("clone");
+        cluster.stop(2);
+        copy(cluster.dataOf(2), clone);
+        cluster.startAll(List.of(2));
+        Path config = cluster.write(Files.readString(cluster.configOf(2)) + otherPlace(clone) + "millrace.http.port = "
+                + Ports.reserveOne());
+        Path output = directory.resolve("clone.out");
+
+        Process second = cluster.spawn(output, "broker", "start", "--config", config.toString());
+
+        assertThat(ProcessCluster.awaitExit(second)).isEqualTo(2);
+        awaitHealthy();
+        assertAllRecordsSurviveWithout(1);
+        assertThat(cluster.log(2)).doesNotContain(OUTDATED, "cannot vote");
+    }
+
+    @Test
+    @Tag("full")
+    void crashOfAllBrokersAndAMovedDirectoryRaiseNoAlarm() throws Exception {
+        administer(
+                "topic",
+                "create",
+                "table",
+                "--partitions",
+                "1",
+                "-r",
+                "3",
+                "--config",
+                "cleanup.policy=compact",
+                "--config",
+                "min.cleanable.dirty.ratio=0",
+                "--config",
+                "segment.ms=1000");
+        administer(
+                "produce",
+                "table",
+                "--key-separator",
+                ":",
+                "--file",
+                cluster.write("k:old\nk:new\n").toString());
+        for (int id : BROKERS) {
+            Await.until(
+                    "the log is compacted",
+                    () -> Files.exists(replica(id, "table").resolve("compacted.records")));
+        }
+        awaitPassive("table");
+        produce("orders", 10);
+        cluster.killAll();
+        cluster.startAll();
+        produce("orders", 10);
+        awaitPassive("orders");
+
+        cluster.stop(2);
+        Path moved = directory.resolve("moved");
+        copy(cluster.dataOf(2), moved);
+        Files.writeString(cluster.configOf(2), otherPlace(moved), StandardOpenOption.APPEND);
+        cluster.startAll(List.of(2));
+
+        awaitHealthy();
+        assertAllRecordsSurviveWithout(1);
+        for (int id : BROKERS) {
+            assertThat(cluster.log(id)).doesNotContain(OUTDATED, MISMATCH, "cannot vote");
+        }
+    }
+
+    private static String otherPlace(Path data) {
+        return "millrace { data-dir = \"%s\", cluster.port = %d, cluster.replication-port = %d, client.port = %d }%n"
+                .formatted(data, Ports.reserveOne(), Ports.reserveOne(), Ports.reserveOne());
+    }
+
+    /** Both remaining replicas must vote and append, because each topic gets one more record. */
+    private void assertAllRecordsSurviveWithout(int broker) throws Exception {
+        cluster.kill(broker);
+        for (String topic : acknowledged.keySet()) {
+            produce(topic, 1);
+            assertThat(administer("consume", topic, "--from-beginning", "--until-end")
+                            .lines())
+                    .containsExactlyElementsOf(acknowledged.get(topic));
+        }
+    }
+
+    private void produce(String topic, int count) throws IOException {
+        List<String> all = acknowledged.computeIfAbsent(topic, first -> new ArrayList<>());
+        List<String> records = IntStream.range(all.size(), all.size() + count)
+                .mapToObj(number -> topic + " " + number)
+                .toList();
+        administer(
+                "produce",
+                topic,
+                "--file",
+                cluster.write(String.join("\n", records) + "\n").toString());
+        all.addAll(records);
+    }
+
+    private String administer(String... arguments) {
+        ProcessCluster.Result result = cluster.administer(
+                Stream.concat(Stream.of(arguments), Stream.of("--timeout", Await.TIMEOUT.toSeconds() + "s"))
+                        .toArray(String[]::new));
+        assertThat(result.exitCode()).as(result.err()).isZero();
+        return result.out();
+    }
+
+    private Path replica(int broker, String topic) throws IOException {
+        return DamagedFilesTest.replicaIn(cluster.dataOf(broker), new TopicPartition(topic, 0));
+    }
+
+    private void awaitPassive(String topic) {
+        for (int id : BROKERS) {
+            Await.until(topic + " is passive on broker " + id, () -> {
+                JsonNode status = cluster.partition(id, topic, 0).orElse(MissingNode.getInstance());
+                return status.at("/replicas/" + id + "/state").asText().equals("PASSIVE");
+            });
+        }
+    }
+
+    /** Asks each broker twice, because only the leader knows that a replica which has caught up is not a voter yet. */
+    private void awaitHealthy() {
+        BROKERS.forEach(cluster::awaitReady);
+        for (int id : List.of(1, 2, 3, 1, 2, 3)) {
+            Await.until("broker " + id + " is healthy", () -> cluster.page(id, "/api/v1/health"), page -> page.filter(
+                            report -> report.path("status").asText().equals("OK"))
+                    .isPresent());
+        }
+    }
+
+    private void awaitProblem(int broker, String problem) {
+        Await.until(
+                "broker " + broker + " reports " + problem, () -> health(broker), report -> report.contains(problem));
+    }
+
+    private String health(int broker) {
+        return cluster.get(broker, "/api/v1/health").map(HttpResponse::body).orElse("");
+    }
+
+    private void awaitLog(int broker, String text) {
+        Await.until("broker " + broker + " logs '" + text + "'", () -> cluster.log(broker)
+                .contains(text));
+    }
+}
