@@ -32,8 +32,7 @@ final class DiskLogLocation implements LogWriter.LogLocation {
     private static final int REBUILD_PEERS_MIN = 2;
 
     private static final String FOREIGN_LOG_REMEDY =
-            "Stop the broker, and put this replica's own directory back. If that"
-                    + " is lost, move this one away, and see \"A replica has lost data\" in docs/guides/recovery.md";
+            "Stop the broker, and put this replica's own directory back. If that is lost, see docs/guides/recovery.md";
 
     private final RaftGroup group;
     private final RaftContext context;

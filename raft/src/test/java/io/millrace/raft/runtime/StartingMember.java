@@ -6,6 +6,7 @@ import io.millrace.raft.log.SnapshotBuilder;
 import io.millrace.raft.log.table.LossMark;
 import io.millrace.raft.membership.Configuration;
 import io.millrace.raft.message.HardState;
+import io.millrace.raft.routing.GroupKey;
 import io.millrace.raft.runtime.DataLossDetector.Start;
 import io.millrace.raft.sim.environment.NodeClock;
 import io.millrace.raft.sim.environment.Timeline;
@@ -78,6 +79,11 @@ public final class StartingMember {
                 new CallbackRef<>(event -> timeline.after(0, () -> tell(new RaftActor.FromLog(event)))),
                 nanos -> {});
         buffer.resume();
+    }
+
+    /** Returns the address that messages must have, which includes the group's generation. */
+    public GroupKey address() {
+        return group.address();
     }
 
     /** Returns the core, or empty until the member has started. */

@@ -23,6 +23,7 @@ import io.millrace.partition.replica.api.ReplicaSummary;
 import io.millrace.partition.replica.compaction.CompactionCheck;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.raft.log.ClosedLog;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.cache.OpenLogs;
 import io.millrace.raft.log.segment.OffsetReader;
@@ -210,9 +211,12 @@ public final class ReplicaRegistry {
 
     /** Opens a replica's log without changing its files, or returns empty if it has none. Blocks. */
     Optional<SegmentedLog> openForReading(ReplicaId id) throws IOException {
-        return Files.isDirectory(directory.resolve(id.group())) && SegmentedLog.exists(filesOf(id))
-                ? Optional.of(SegmentedLog.open(filesOf(id), resources.log(), OffsetReader.recordBatches()))
-                : Optional.empty();
+        if (!Files.isDirectory(directory.resolve(id.group())) || !SegmentedLog.exists(filesOf(id))) {
+            return Optional.empty();
+        }
+        OpenLogs logs = resources.openLogs();
+        new ClosedLog(filesOf(id)).checkOwner(logs.ownerOf(id), logs.boundOf(id));
+        return Optional.of(SegmentedLog.open(filesOf(id), resources.log(), OffsetReader.recordBatches()));
     }
 
     Storage filesOf(ReplicaId id) throws IOException {

@@ -159,12 +159,6 @@ public final class DataDirectory implements AutoCloseable {
 
     /** Durably binds this directory to the recovered cluster, and then deletes {@link #recoveryIntent()}. */
     public synchronized void completeRecovery(ClusterRecord cluster) throws IOException {
-        // The recovery has accepted the survivors as they are, even if they are copies of different ages.
-        try (ReplicaTable table = ReplicaTable.read(FileStorage.in(path))) {
-            if (table.damage().isEmpty()) {
-                table.forgetPeers();
-            }
-        }
         replace(metadata.withCluster(cluster));
         Files.delete(recoveryIntent());
         FileStorage.in(path).syncDirectory();

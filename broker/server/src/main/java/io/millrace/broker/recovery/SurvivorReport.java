@@ -4,9 +4,11 @@ import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataStateMachine;
 import io.millrace.node.storage.ClusterIdentity;
 import io.millrace.node.storage.DataDirectory;
+import io.millrace.raft.log.ClosedLog;
 import io.millrace.raft.log.LogCorruptedException;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.storage.ReadOnlyStorage;
+import io.millrace.raft.log.table.LogBound;
 import io.millrace.raft.model.LogPosition;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -31,6 +33,7 @@ record SurvivorReport(int brokerId, ClusterIdentity cluster, LogPosition last, S
         Path replica = directory.replicas().resolve(METADATA);
         if (Files.isDirectory(replica) && SegmentedLog.exists(new ReadOnlyStorage(replica))) {
             try (OfflineLog log = OfflineLog.open(replica)) {
+                new ClosedLog(new ReadOnlyStorage(replica)).checkOwner(directory.ownerOf(METADATA), LogBound.NONE);
                 MetadataStateMachine machine = new MetadataStateMachine(cluster.initialVoters());
                 log.replay(machine);
                 String metadata = new String(machine.snapshot().toByteArray(), StandardCharsets.UTF_8);

@@ -183,13 +183,6 @@ public final class ReplicaTable implements AutoCloseable {
         }
     }
 
-    /** Durably removes the positions of all peers, so that this broker declares none of their directories outdated. */
-    public void forgetPeers() throws IOException {
-        peerPositions.clear();
-        names(RowKind.PEER).forEach(peer -> row(RowKind.PEER, peer).remove());
-        flush();
-    }
-
     /** Returns this directory's position, which the flush in progress will make durable. */
     private DirectoryPosition stagePositions() {
         peerPositions.forEach((peer, position) ->

@@ -78,18 +78,6 @@ class DirectoryAgeTest {
     }
 
     @Test
-    void forgottenPeersStayForgotten() throws IOException {
-        Run run = start(directory, NOW_MILLIS);
-        run.age.onReport(PEER, new DirectoryAge.Report(DirectoryPosition.NONE, new DirectoryPosition(7, 3)));
-        run.table.flush();
-        assertThat(ReplicaTable.read(directory).positionOf(PEER)).isEqualTo(new DirectoryPosition(7, 3));
-
-        ReplicaTable.read(directory).forgetPeers();
-
-        assertThat(ReplicaTable.read(directory).positionOf(PEER)).isEqualTo(DirectoryPosition.NONE);
-    }
-
-    @Test
     void interruptedResetKeepsTheEvidenceUntilItsWorkIsDone() throws IOException {
         start(directory, NOW_MILLIS).table.row(RowKind.JOURNAL, "voted").set(new LowerBound(0, 3));
         SimulatedStorage old = directory.copy();

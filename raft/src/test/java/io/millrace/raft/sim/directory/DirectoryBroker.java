@@ -15,6 +15,7 @@ import io.millrace.raft.message.HardState;
 import io.millrace.raft.message.Message;
 import io.millrace.raft.model.Invariant;
 import io.millrace.raft.model.RaftSettings;
+import io.millrace.raft.routing.GroupKey;
 import io.millrace.raft.routing.MemberId;
 import io.millrace.raft.routing.MemberRouter;
 import io.millrace.raft.runtime.ElectionLimiter;
@@ -380,10 +381,11 @@ public final class DirectoryBroker {
         }
 
         @Override
-        public void sendRaftMessage(MemberId to, Message message) {
+        public void sendRaftMessage(MemberId to, GroupKey address, Message message) {
             DirectoryBroker peer = cluster.broker(to.brokerId());
             if (isReachable(peer.id) && !isMuted && !peer.isMuted) {
                 peer.running().after(random.nextLong(DELAY_MICROS_MAX), () -> peer.member(to.group())
+                        .filter(member -> member.address().equals(address))
                         .ifPresent(member -> member.tell(new RaftCommand.Deliver(message))));
             }
         }

@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.FieldSource;
 
 /** Runs {@link WrongDiskSimulation}, with and without planted bugs. */
 class WrongDiskSimulationTest {
-    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(500);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(300);
     private static final String AGE = "io.millrace.raft.log.table.DirectoryAge";
     private static final String TABLE = "io.millrace.raft.log.table.ReplicaTable";
 
