@@ -1,5 +1,6 @@
 package io.millrace.broker.recovery;
 
+import io.millrace.raft.log.table.LossMark;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
