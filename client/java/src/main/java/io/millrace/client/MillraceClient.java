@@ -38,6 +38,7 @@ import io.millrace.client.internal.network.ConnectionPool;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.GrpcProviders;
 import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.network.RootContextInterceptor;
 import io.millrace.client.internal.producer.DefaultProducer;
 import io.millrace.client.internal.producer.DefaultTransactionalProcessor;
 import io.millrace.client.internal.producer.DefaultTransactionalProducer;
@@ -514,11 +515,12 @@ public final class MillraceClient implements AutoCloseable {
         consumers.forEach(consumer -> consumer.beginClose(deadline));
         scheduler.stopChecks();
         processors.forEach(DefaultTransactionalProcessor::stop);
+        processors.forEach(processor -> steps.add(() -> processor.close(deadline)));
+        consumers.forEach(consumer -> steps.add(() -> consumer.close(deadline)));
+        // Queue consumers close in the background. Waiting for them first could leave no time for the commits above.
         queues.forEach(queue -> steps.add(() -> queue.close(deadline)));
         steps.add(() -> scheduler.closeProducers(deadline));
-        processors.forEach(processor -> steps.add(() -> processor.close(deadline)));
         transactionalProducers.forEach(producer -> steps.add(() -> producer.close(deadline.remaining())));
-        consumers.forEach(consumer -> steps.add(() -> consumer.close(deadline)));
         producers.forEach(producer -> steps.add(() -> producer.close(deadline)));
         steps.add(caller::close);
         steps.add(connections::close);
@@ -805,7 +807,7 @@ public final class MillraceClient implements AutoCloseable {
             Metadata headers = new Metadata();
             headers.put(Metadata.Key.of(ClientIdHeader.NAME, Metadata.ASCII_STRING_MARSHALLER), clientId);
             return security.applyTo(sockets.applyTo(GrpcProviders.channelTo(address)))
-                    .intercept(pin, MetadataUtils.newAttachHeadersInterceptor(headers))
+                    .intercept(pin, MetadataUtils.newAttachHeadersInterceptor(headers), new RootContextInterceptor())
                     .executor(executor)
                     .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) CONNECT_TIMEOUT.toMillis())
                     .keepAliveTime(KEEP_ALIVE.toNanos(), TimeUnit.NANOSECONDS)

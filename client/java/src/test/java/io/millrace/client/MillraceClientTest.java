@@ -127,6 +127,16 @@ class MillraceClientTest {
     }
 
     @Test
+    void currentTopicIgnoresTheViewOfALaggingBroker() {
+        cluster.createTopic("created", 1);
+        cluster.staleTopics.put("created", Optional.empty());
+        cluster.staleTopics.put("deleted", Optional.of(cluster.describe("created")));
+
+        assertThat(fixture.client.backups().currentTopic("created")).isPresent();
+        assertThat(fixture.client.backups().currentTopic("deleted")).isEmpty();
+    }
+
+    @Test
     void closedProducerIsReleased() {
         Producer first = fixture.client.newProducer();
         Producer second = fixture.client.newProducer();

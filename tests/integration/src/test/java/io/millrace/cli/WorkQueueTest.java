@@ -11,7 +11,9 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.OffsetReset;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.RebalanceListener;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.queue.DeadLetter;
@@ -22,6 +24,7 @@ import io.millrace.client.queue.QueueMessage;
 import io.millrace.client.queue.QueueSettings;
 import io.millrace.client.queue.ShareGroupDescription;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicPartition;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayOutputStream;
@@ -34,6 +37,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -202,6 +206,32 @@ class WorkQueueTest {
         }
 
         assertThat(next(client.queue("returned", "returned")).deliveryCount()).isEqualTo(1);
+    }
+
+    @Test
+    void closingTheClientLeavesConsumerGroupsWhileAQueueHandlerStillRuns() throws Exception {
+        create("closing", Map.of());
+        send("closing", "k", "job");
+        CompletableFuture<Void> started = new CompletableFuture<>();
+        CompletableFuture<Void> left = new CompletableFuture<>();
+        Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup("beside-closing"));
+        consumer.subscribe("closing", new RebalanceListener() {
+            @Override
+            public void onPartitionsRevoked(Set<TopicPartition> partitions) {
+                left.complete(null);
+            }
+        });
+        assertThat(consumer.poll(WAIT)).hasSize(1);
+        CompletableFuture<Void> finished = new CompletableFuture<>();
+        var unused = client.queue("closing", "closing").processAsync(message -> {
+            started.complete(null);
+            finished.complete(left.get());
+        });
+        started.get();
+
+        client.close();
+
+        assertThat(finished).as("the handler was not interrupted").isDone();
     }
 
     @Test

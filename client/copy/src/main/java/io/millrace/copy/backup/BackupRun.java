@@ -314,7 +314,7 @@ public final class BackupRun {
 
     /** Runs after the records are copied, so that it covers all their schema ids. */
     private @Nullable StoredFile saveSchemas() throws IOException {
-        return client.admin().listTopics(true).stream().anyMatch(it -> it.name().equals(TopicName.SCHEMAS))
+        return client.backups().currentTopic(TopicName.SCHEMAS).isPresent()
                 ? directory.write(RegistrySnapshot.read(client.schemas()))
                 : null;
     }
@@ -361,8 +361,11 @@ public final class BackupRun {
         }
         // A fetch names its topic, so it would also read from a new topic with the same name.
         refuseIf(
-                !client.admin().describeTopic(topic.name()).uuid().equals(topic.uuid()),
-                "topic " + topic.name() + " was recreated during the backup; run the backup again");
+                client.backups()
+                        .currentTopic(topic.name())
+                        .filter(it -> it.uuid().equals(topic.uuid()))
+                        .isEmpty(),
+                "topic " + topic.name() + " was deleted or recreated during the backup; run the backup again");
         return topic;
     }
 

@@ -158,7 +158,7 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
     }
 
     private Set<String> topicsWith(Predicate<Map<String, String>> settings) {
-        return client.admin().listTopics(false).stream()
+        return client.backups().currentTopics().stream()
                 .filter(topic -> settings.test(topic.configs()))
                 .map(TopicDescription::name)
                 .collect(Collectors.toSet());

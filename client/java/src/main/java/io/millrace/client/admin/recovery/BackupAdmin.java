@@ -6,6 +6,7 @@ import io.millrace.client.consumer.FetchOptions;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -36,6 +37,14 @@ public interface BackupAdmin {
      * @return the topics after every change that completed before the call, except the internal ones
      */
     List<TopicDescription> currentTopics();
+
+    /**
+     * Looks up one topic with a linearizable read, like {@link #currentTopics}.
+     *
+     * @param name the name of a topic, which may be an internal one
+     * @return the topic, or empty if it does not exist
+     */
+    Optional<TopicDescription> currentTopic(String name);
 
     /**
      * Takes a checkpoint of the cluster.

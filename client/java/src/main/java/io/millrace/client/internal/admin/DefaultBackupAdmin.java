@@ -20,6 +20,7 @@ import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.BackupServiceGrpc;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitResult;
+import io.millrace.protocol.v1.DescribeTopicRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.ListOffsetsRequest;
@@ -78,6 +79,23 @@ public final class DefaultBackupAdmin implements BackupAdmin {
         return Futures.await(caller.read(AdminServiceGrpc.getListTopicsMethod(), request)).getTopicsList().stream()
                 .map(AdminResponses::topic)
                 .toList();
+    }
+
+    @Override
+    public Optional<TopicDescription> currentTopic(String name) {
+        var request = DescribeTopicRequest.newBuilder()
+                .setName(name)
+                .setLinearizable(true)
+                .build();
+        try {
+            var response = Futures.await(caller.read(AdminServiceGrpc.getDescribeTopicMethod(), request));
+            return Optional.of(AdminResponses.topic(response.getTopic()));
+        } catch (MillraceException e) {
+            if (e.errorCode() != ErrorCode.UNKNOWN_TOPIC) {
+                throw e;
+            }
+            return Optional.empty();
+        }
     }
 
     @Override

@@ -5,7 +5,6 @@ import com.google.protobuf.Parser;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
-import io.grpc.Context;
 import io.grpc.MethodDescriptor;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
@@ -183,21 +182,12 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
         this.requests = ClientCalls.asyncBidiStreamingCall(call, new ResponseObserver());
     }
 
-    /**
-     * Creates a call outside the current gRPC context. The first request may come from a gRPC service of the
-     * application, whose deadline or end would otherwise cancel the stream for all other requests.
-     */
     private static <OutT, InT> ClientCall<OutT, InT> newCall(
             Channel channel, MethodDescriptor<OutT, InT> method, SentTracer tracer) {
         CallOptions options = CallOptions.DEFAULT
                 .withExecutor(Runnable::run) // responses are only dispatched, which is safe on the I/O thread
                 .withStreamTracerFactory(tracer);
-        Context previous = Context.ROOT.attach();
-        try {
-            return channel.newCall(method, options);
-        } finally {
-            Context.ROOT.detach(previous);
-        }
+        return channel.newCall(method, options);
     }
 
     /**

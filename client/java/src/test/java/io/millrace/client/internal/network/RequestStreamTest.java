@@ -9,6 +9,7 @@ import io.grpc.Attributes;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
+import io.grpc.ClientInterceptors;
 import io.grpc.ClientStreamTracer;
 import io.grpc.Context;
 import io.grpc.ManagedChannel;
@@ -84,7 +85,7 @@ class RequestStreamTest {
         stream = produceStream(channel, address);
     }
 
-    private RequestStream<ProduceRequest, ProduceResponse, ?, ?> produceStream(ManagedChannel to, HostPort address) {
+    private RequestStream<ProduceRequest, ProduceResponse, ?, ?> produceStream(Channel to, HostPort address) {
         return new RequestStream<>(RequestStream.Kind.PRODUCE, to, address, threads, reached::add);
     }
 
@@ -302,7 +303,8 @@ class RequestStreamTest {
     void streamOutlivesTheGrpcContextOfItsFirstRequest() throws Exception {
         responses.join(); // the stream of the setup has arrived
         try (Context.CancellableContext caller = Context.current().withCancellation()) {
-            stream = caller.call(() -> produceStream(channel, new HostPort("127.0.0.1", server.getPort())));
+            Channel intercepted = ClientInterceptors.intercept(channel, new RootContextInterceptor());
+            stream = caller.call(() -> produceStream(intercepted, new HostPort("127.0.0.1", server.getPort())));
         }
 
         CompletableFuture<ProduceResponse> result = send(1, LONG);
