@@ -3,7 +3,9 @@ package io.millrace.integration;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.io.MoreFiles;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.RecoveryPlan;
 import io.millrace.client.admin.TransactionDescription;
 import io.millrace.client.admin.recovery.StandbyAdmin.SealTarget;
 import io.millrace.client.consumer.Consumer;
@@ -82,6 +84,7 @@ class DataFixtureTest {
     private static final ClusterRole.Peer PEER = new ClusterRole.Peer("other", "other.example:9092");
     private static final int GAP_END = 1_000;
     private static final int LAST_JOB = 1_000;
+    private static final long RECOVERED_OFFSET = 1_000_000_000_000L;
 
     private static final String UPGRADED = "upgraded-from-level-1";
 
@@ -115,6 +118,9 @@ class DataFixtureTest {
             checkRoleAndSeal(client);
             checkTiering(client);
             checkQuotas(client, name);
+            if (client.admin().describeFeatures().level() >= 5) {
+                assertThat(read(client, "recovered", RECOVERED_OFFSET + 1)).containsExactly(RECOVERED_OFFSET + ":kept");
+            }
         }
     }
 
@@ -244,6 +250,7 @@ class DataFixtureTest {
             }
             client.security().alterQuota(IMPORTER, HALF_A_THREAD);
             failBackAndPromote(client);
+            loseAndRecoverPartition(cluster, client);
             for (int i = 0; i < 20; i++) { // grows the metadata log until a snapshot holds the changes above
                 client.admin().alterTopic("orders", Map.of("segment.bytes", Integer.toString(100_000 + i)), List.of());
             }
@@ -285,6 +292,26 @@ class DataFixtureTest {
         changeRole(client, Kind.PROMOTING, 1);
         changeRole(client, Kind.PRIMARY, 2);
         sendToSealed(client, "later");
+    }
+
+    private static void loseAndRecoverPartition(EmbeddedCluster cluster, MillraceClient client) throws IOException {
+        client.admin().createTopic("recovered", 1, 1, KEEP_FOREVER);
+        try (Producer producer = client.newProducer()) {
+            producer.sendSync(record("recovered", "k", "lost"));
+            cluster.stopBroker(1);
+            try (var replicas = Files.newDirectoryStream(
+                    StoppedClusters.dataDirectory(cluster).resolve("replicas"), "recovered-*")) {
+                MoreFiles.deleteRecursively(replicas.iterator().next());
+            }
+            cluster.startBroker(1);
+            var partitions = List.of(new TopicPartition("recovered", 0));
+            var options = new RecoveryPlan.Options(false, true, GAP_END);
+            Await.until("the partition is recovered", () -> client.admin()
+                    .recoverPartitions(partitions, options, false)
+                    .get(0)
+                    .isRecovered());
+            producer.sendSync(record("recovered", "k", "kept"));
+        }
     }
 
     /** Returns the new version of the role. */
