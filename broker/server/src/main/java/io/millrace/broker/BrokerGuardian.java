@@ -13,7 +13,6 @@ import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.broker.listener.http.BrowserSessions;
 import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.listener.http.ManagementServer;
-import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.cluster.ClusterFormation;
@@ -323,9 +322,11 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         DataDirectory directory = resources.dataDirectory;
         if (directory.isRegistered() && metadata.appliedIndex() >= directory.registeredAt()) {
             metadata.broker(settings.brokerId())
-                    .map(BrokerRegistration::directoryId)
-                    .filter(registered -> !registered.equals(directory.directoryId()))
-                    .ifPresent(other -> resources.age.markOutdated("the cluster has replaced it with " + other));
+                    .filter(registered -> !registered.directoryId().equals(directory.directoryId()))
+                    .ifPresent(registered -> resources.age.markOutdated(
+                            registered.declaredLost()
+                                    ? "an operator has declared this broker lost"
+                                    : "the cluster has replaced it with the directory " + registered.directoryId()));
         }
         return !resources.age.isOutdated();
     }
@@ -334,8 +335,8 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private Behavior<Command> onDirectoryOutdated(DirectoryOutdated message) {
         boolean hasRunReplicas = node.metadata.caughtUp();
         LOG.error(
-                "The data directory {} is outdated, because {}. This happens after a restore from a copy or a volume"
-                        + " snapshot. The broker restarts, and its replicas cannot vote until they have caught up.{}"
+                "The data directory {} is outdated, because {}."
+                        + " The broker restarts, and its replicas cannot vote until they have caught up.{}"
                         + " See \"A broker was started on an older copy\" in docs/guides/recovery.md",
                 settings.dataDir().toAbsolutePath(),
                 message.evidence().cause(),

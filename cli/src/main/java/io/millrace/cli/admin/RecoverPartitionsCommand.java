@@ -43,7 +43,7 @@ final class RecoverPartitionsCommand extends ClientCommand {
 
             The survivors cannot know how much the lost replicas had acknowledged. In addition:
             - Records that were never acknowledged may become visible, in place of acknowledged ones.
-            - Recent transactions may not be atomic. Those that are still open are aborted.
+            - Recent transactions may not be atomic. Open ones are aborted, unless their commit is proven.
             - Groups, queues, routes and the scheduler may repeat recent work.
             """;
 
@@ -208,7 +208,8 @@ final class RecoverPartitionsCommand extends ClientCommand {
     private static String describe(RecoveryPlan plan) {
         String next = "; continues at offset " + plan.nextOffset();
         return switch (plan.action()) {
-            case KEEP, BLOCKED -> "is not changed: " + plan.reason();
+            case KEEP -> "is not changed: " + plan.reason();
+            case BLOCKED -> "must wait: " + plan.reason();
             case RESET -> "forgets its transactional ids; their producers must be created again";
             case EMPTY ->
                 "has no usable log: ALL records"

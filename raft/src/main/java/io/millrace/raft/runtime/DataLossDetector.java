@@ -130,8 +130,10 @@ final class DataLossDetector {
             return new Start.RecoverFromLog(replacement.get());
         }
         if (isAlone) {
-            return new Start.Refuse("its log is missing, and there is no other replica to rebuild it from. To continue"
-                    + " without its records, run 'millrace cluster recover'");
+            return new Start.Refuse("its log is missing, and there is no other replica to rebuild it from. "
+                    + (group.id().isMetadata()
+                            ? "Put the metadata log back, or see docs/guides/recovery.md"
+                            : "To continue without its records, run 'millrace cluster recover --allow-empty'"));
         }
         Optional<String> loss = describeLoss(found);
         if (loss.isEmpty() && group.bootstrapMembership().isVoter(group.self())) {

@@ -95,7 +95,7 @@ class PartitionRecoveryTest {
                 assertThat(admin(cluster, "cluster recover")).contains("No partition");
                 Await.untilAsserted(
                         () -> assertThat(cluster.administer("cluster", "status").out())
-                                .contains("it was recovered"));
+                                .contains("it was recovered", "broker 2: was declared lost"));
 
                 cluster.startAll(List.of(2));
                 Await.until("the replicas are rebuilt", () -> client.admin().listReassignments(), List::isEmpty);

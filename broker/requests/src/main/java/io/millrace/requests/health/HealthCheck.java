@@ -157,9 +157,12 @@ final class HealthCheck {
     }
 
     private void checkCluster() {
-        observed.metadata().brokers().keySet().stream()
-                .filter(broker -> !observed.alive().test(broker))
-                .forEach(broker -> report(Problem.BROKER_DOWN, "broker " + broker, "cannot be reached"));
+        observed.metadata().brokers().values().stream()
+                .filter(broker -> !observed.alive().test(broker.brokerId()))
+                .forEach(broker -> report(
+                        Problem.BROKER_DOWN,
+                        "broker " + broker.brokerId(),
+                        broker.declaredLost() ? "was declared lost" : "cannot be reached"));
         OptionalInt controller = observed.metadata().controllerId();
         MetadataQuorum quorum = observed.metadata().quorum();
         List<Integer> voters =

@@ -59,12 +59,14 @@ public enum Problem {
                     + " because they may have"
                     + " the only copy of some records. The replica then catches up by itself. Check this"
                     + " broker's disk. Only if"
-                    + " the others are permanently lost or are not a majority, run millrace cluster recover, or millrace recover for the metadata (see"
+                    + " the others are permanently lost or are not a majority, run millrace cluster recover, or"
+                    + " millrace recover for the metadata (see"
                     + " docs/guides/recovery.md)."),
     ORPHANED_REPLICA(
             Severity.WARNING,
-            "If its topic was deleted while this broker was away, delete the directory. Otherwise the cluster has lost"
-                    + " metadata, and this may be the only copy of its records. Export them with millrace log"
+            "If its topic was deleted while this broker was away, delete the directory. Otherwise its partition was"
+                    + " recovered without it, or the cluster has lost metadata."
+                    + " This may be the only copy of its records. Export them with millrace log"
                     + " dump DIRECTORY."),
     RECOVERING_REPLICA(
             Severity.WARNING,

@@ -15,6 +15,7 @@ import io.millrace.node.routing.LeaderView;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.storage.DiskReport;
 import io.millrace.partition.metrics.LedPartitions;
+import io.millrace.partition.replica.api.PartitionRecovery;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.TopicName;
 import io.millrace.raft.log.cache.OpenLogs;
@@ -155,6 +156,13 @@ public final class BrokerGauges {
                 "millrace.brokers.registered",
                 "Brokers registered in the cluster.",
                 () -> sources.metadata().current().brokers().size());
+        gauge(
+                "millrace.partition.recoveries",
+                "How often the existing partitions were recovered from a lost majority. Each time may have lost records.",
+                () -> sources.metadata().current().topics().values().stream()
+                        .flatMap(topic -> topic.recoveries().values().stream())
+                        .mapToLong(PartitionRecovery::generation)
+                        .sum());
         gauge(
                 "millrace.feature.level",
                 "The cluster's feature level according to this broker's metadata.",

@@ -91,7 +91,7 @@ final class RecoveryPlanner {
         this.options = options;
     }
 
-    /** Returns the brokers whose replicas count. Those that were declared lost can never vote again. */
+    /** Returns the brokers whose replicas count. The replicas of a lost broker must catch up before they vote. */
     List<Integer> brokersToSurvey(TopicMetadata topic, int partition) {
         return topic.brokersWithReplica(partition).stream()
                 .filter(broker -> !isLost(broker))

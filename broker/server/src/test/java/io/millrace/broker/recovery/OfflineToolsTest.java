@@ -1,6 +1,5 @@
 package io.millrace.broker.recovery;
 
-import io.millrace.raft.log.table.LossMark;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -33,6 +32,7 @@ import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.segment.SegmentIndex;
 import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.raft.log.table.LossMark;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.Payload;

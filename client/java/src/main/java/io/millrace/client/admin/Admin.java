@@ -312,7 +312,8 @@ public interface Admin {
      * if no surviving replica has them. A partition that has a leader is never changed, so the call can be repeated
      * after any error.
      *
-     * @param partitions up to 1,000. Name those of {@code __transactions} in the last call.
+     * @param partitions up to 1,000. If you need several calls, pass the partitions of
+     *     {@code __transactions} last, because their recovery discards the proof of commits.
      * @param options what the recovery may do
      * @param dryRun whether to only return the plan
      * @return the result for each partition

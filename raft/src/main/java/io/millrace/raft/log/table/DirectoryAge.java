@@ -91,7 +91,9 @@ public final class DirectoryAge {
     /** Processes the report in a peer's heartbeat. Returns whether this broker may send messages to that peer. */
     public boolean onReport(int peer, Report report) {
         if (!isInHistory(report.stored())) {
-            outdated.complete(new Outdated("broker " + peer + " has seen a newer state of it", report.stored()));
+            outdated.complete(new Outdated(
+                    "broker " + peer + " has seen a newer state of it, so it is probably a copy or a volume snapshot",
+                    report.stored()));
         }
         checkedPeers.add(peer);
         table.notePosition(peer, report.own());
