@@ -72,6 +72,11 @@ class RedoLogTest {
                 .read(1, 100, 1 << 20);
     }
 
+    /** Lets a test replay another copy of the same files, as if they had never been deleted. */
+    private void forgetDeletedFiles() {
+        redo.table.row(RowKind.OBSOLETE_REDO, "").remove();
+    }
+
     @Test
     void acknowledgesNothingBeforeItIsReplayed() throws IOException {
         append(open(storage, "a"));
@@ -260,7 +265,8 @@ class RedoLogTest {
                     RedoFixture.logsOf(name -> Optional.of(name.equals("a") ? busy : idle), "a", "b"),
                     redo.table);
 
-            idle.crash(new Random(position));
+            forgetDeletedFiles();
+idle.crash(new Random(position));
             assertThat(List.of(LossMark.read(busy), LossMark.read(idle))).containsOnly(LossMark.SUSPECTED);
             assertThat(damaged.list()).isEmpty();
         }
@@ -345,6 +351,7 @@ class RedoLogTest {
         }
         assertThat(root.resolve("redo")).isEmptyDirectory();
         Files.write(segment, beforeAppend);
+forgetDeletedFiles();
 
         RedoLog.start(
                         root.resolve("crashed"),
