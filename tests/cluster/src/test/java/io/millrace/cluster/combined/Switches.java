@@ -1,5 +1,8 @@
 package io.millrace.cluster.combined;
 
+import io.millrace.cluster.combined.model.Event;
+import io.millrace.cluster.combined.model.Event.Appended;
+import io.millrace.cluster.combined.model.Event.Recovering;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.Fault;
@@ -201,7 +204,7 @@ final class Switches {
         if (random.nextBoolean()) {
             stopCopier();
         }
-        awaitWrites(random.nextInt(40));
+        awaitMore(Write.class, random.nextInt(40));
         sites.primary().brokers.killAll();
         other.orElseThrow().run("standby failover --export", sites.directory.resolve("discarded.jsonl"), TIMEOUT);
         clients.close();
@@ -209,11 +212,11 @@ final class Switches {
         return new Switched(SwitchKind.FAILOVER, safeBefore, "");
     }
 
-    private void awaitWrites(int more) {
-        int before = History.select(history.events(), Write.class).size();
+    private void awaitMore(Class<? extends Event> type, int more) {
+        int before = History.select(history.events(), type).size();
         Await.until(
-                "the clients have written more",
-                () -> History.select(history.events(), Write.class).size() >= before + more);
+                "the history has " + more + " more events " + type.getSimpleName(),
+                () -> History.select(history.events(), type).size() >= before + more);
     }
 
     private void swapRoles() throws InterruptedException {
@@ -301,7 +304,9 @@ final class Switches {
         }
         site.brokers.startAll(present);
         absent.forEach(id -> Await.untilAsserted(() -> site.run("broker declare-lost " + id)));
+        history.add(new Recovering());
         history.add(new Note(site.brokers.recoverPartitions()));
+        awaitMore(Appended.class, 10);
         site.brokers.startAll(absent);
         site.awaitReplicated();
         clients.close();
@@ -317,7 +322,7 @@ final class Switches {
         long safeBefore = history.now();
         awaitReplicas(site, broker);
         site.brokers.kill(broker);
-        awaitWrites(random.nextInt(60));
+        awaitMore(Write.class, random.nextInt(60));
         return safeBefore;
     }
 

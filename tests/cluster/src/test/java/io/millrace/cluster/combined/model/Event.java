@@ -162,6 +162,13 @@ public sealed interface Event {
      */
     record Switched(SwitchKind kind, long safeBefore, String topic) implements Event {}
 
+    /**
+     * All partitions have lost their majority, and are about to be recovered while the clients keep running. A
+     * {@link Switched} follows. Until then, readers can still take lost records from their buffers, but every
+     * acknowledgement comes from a recovered partition.
+     */
+    record Recovering() implements Event {}
+
     /** The records of a topic that a failover had lost were written again from the export. */
     record Replayed(String topic) implements Event {}
 

@@ -1,5 +1,6 @@
 package io.millrace.cluster.combined.model;
 
+import io.millrace.cluster.combined.model.Event.Recovering;
 import io.millrace.cluster.combined.model.Event.Failure;
 import io.millrace.cluster.combined.model.Event.Finished;
 import io.millrace.cluster.combined.model.Event.InvalidWrite;
@@ -31,7 +32,7 @@ public final class Model {
         Set<Violation> violations = new LinkedHashSet<>();
         for (int i = 1; i < history.size(); i++) {
             if (history.get(i).event() instanceof Switched) {
-                checkLastEpoch(history.subList(0, i)).stream()
+                checkLastEpoch(withoutRunningRecovery(history.subList(0, i))).stream()
                         .filter(violation -> !violation.pending())
                         .forEach(violations::add);
             }
@@ -46,6 +47,12 @@ public final class Model {
             violations.add(new Violation(Rule.HEALTH, false, Set.of(), "the history ends before the run has finished"));
         }
         return List.copyOf(violations);
+    }
+
+    /** What clients see after an online recovery is judged with the next epoch, which knows what may be lost. */
+    private static List<Timed<Event>> withoutRunningRecovery(List<Timed<Event>> history) {
+        long end = new View(history).current(Recovering.class).stream().mapToLong(Timed::at).findFirst().orElse(Long.MAX_VALUE);
+        return history.stream().filter(timed -> timed.at() <= end || timed.event() instanceof Failure).toList();
     }
 
     public static List<Violation> checkLastEpoch(List<Timed<Event>> history) {

@@ -1,5 +1,6 @@
 package io.millrace.cluster.combined.model;
 
+import io.millrace.cluster.combined.model.Event.Recovering;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.cluster.combined.model.Event.Action;
@@ -122,6 +123,21 @@ class ModelTest {
         assertBroken();
         scan();
         assertBroken(Rule.LOSS);
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {1, 2, 3})
+    void onlineRecoveryMayLoseOnlyWhatTheSurvivorHasMissed(long lost) {
+        write(1, "a");
+        long safeBefore = ++now;
+        write(2, "a");
+        add(new Recovering());
+        write(3, "a");
+        long[] kept = LongStream.of(1, 2, 3).filter(id -> id != lost).toArray();
+        scan(kept);
+        add(new Switched(SwitchKind.RECOVER_PARTITIONS, safeBefore, ""));
+        scan(kept);
+        assertBroken(lost == 2 ? new Rule[0] : new Rule[] {Rule.LOSS});
     }
 
     @Test

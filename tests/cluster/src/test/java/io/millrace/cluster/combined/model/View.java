@@ -1,5 +1,7 @@
 package io.millrace.cluster.combined.model;
 
+import io.millrace.cluster.combined.model.Event.Decided;
+import io.millrace.cluster.combined.model.Event.Recovering;
 import io.millrace.cluster.combined.model.Event.Appended;
 import io.millrace.cluster.combined.model.Event.Calm;
 import io.millrace.cluster.combined.model.Event.Committed;
@@ -32,10 +34,12 @@ final class View {
     private final List<Timed<Event>> all;
     private final List<Timed<Event>> surviving;
     private final List<Timed<Switched>> switches;
+    private final List<Timed<Recovering>> recoveries;
 
     View(List<Timed<Event>> events) {
         all = events;
         switches = History.select(events, Switched.class);
+ recoveries = History.select(events, Recovering.class);
         surviving = events.stream().filter(this::hasSurvived).toList();
         startedAt = switches.isEmpty() ? 0 : switches.get(switches.size() - 1).at();
         endedAt = events.get(events.size() - 1).at();
@@ -79,10 +83,15 @@ final class View {
 
     private boolean hasSurvived(Timed<Event> timed) {
 
-        return undoneBy(timed.at()).filter(kind -> kind != SwitchKind.PROMOTE).isEmpty()
+        return undoneBy(timed.at()).filter(kind -> kind != SwitchKind.PROMOTE).filter(kind -> kind != SwitchKind.RECOVER_PARTITIONS || !isAcknowledgedAfterRecovery(timed)).isEmpty()
                 && positionOf(timed.event())
                         .filter(position -> isRecreatedAfter(position.topic(), timed.at()))
                         .isEmpty();
+    }
+
+    private boolean isAcknowledgedAfterRecovery(Timed<Event> timed) {
+        return (timed.event() instanceof Appended || (timed.event() instanceof Decided decided && decided.visible()))
+                && recoveries.stream().anyMatch(recovery -> recovery.at() < timed.at());
     }
 
     /** Returns the switch that may have undone what happened at a time. */
