@@ -175,6 +175,11 @@ public final class ReassignmentDecisions {
     }
 
     private static Optional<ControllerReply> validateCancellation(TopicMetadata topic, int partition) {
+        if (topic.isRebuilding(partition)) {
+            return Optional.of(new ControllerReply.Rejected(topic.name() + "-" + partition
+                    + " is restoring its replicas after a recovery, and a cancellation would leave only one;"
+                    + " choose other brokers with --to and --replace"));
+        }
         return topic.target(partition).isEmpty()
                 ? Optional.of(new ControllerReply.Rejected(topic.name() + "-" + partition + " is not being reassigned"))
                 : Optional.empty();

@@ -97,6 +97,8 @@ class PartitionRecoveryTest {
                         () -> assertThat(cluster.administer("cluster", "status").out())
                                 .contains("it was recovered", "broker 2: was declared lost"));
 
+                assertThat(cluster.administer("topic", "reassign", "orders:0", "--cancel").err()).contains("would leave only one");
+
                 cluster.startAll(List.of(2));
                 Await.until("the replicas are rebuilt", () -> client.admin().listReassignments(), List::isEmpty);
                 admin(cluster, "topic reassign orders:0 --to 1,2");

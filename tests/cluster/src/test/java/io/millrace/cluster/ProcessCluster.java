@@ -606,7 +606,7 @@ public final class ProcessCluster implements AutoCloseable {
         return Await.untilReturned(() -> {
             Result plan = administer(command.toArray(String[]::new));
             int code = plan.out().lastIndexOf(" --confirm ");
-            Result result = code < 0 || plan.exitCode() != 0 || plan.out().contains("can elect a leader")
+            Result result = code < 0 || plan.exitCode() != 0 || plan.out().contains("able to elect a leader")
                     ? plan
                     : administer(Stream.concat(
                                     command.stream(),

@@ -1,5 +1,6 @@
 package io.millrace.requests.recovery;
 
+import java.util.List;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.partition.replica.api.PartitionRecovery;
 import io.millrace.protocol.v1.PartitionRecoveryPlan;
@@ -24,12 +25,18 @@ final class RecoveryConversions {
                     .setEndOffset(Math.max(source.endOffset(), recovery.uploadedEndOffset()))
                     .setNextOffset(recovery.nextOffset() + source.transactions().size())
                     .setNewestTimestampMillis(Math.max(0, source.newestMillis()));
-            source.transactions().forEach(end -> plan.addTransactionsBuilder()
+            reportedTransactions(recovery).forEach(end -> plan.addTransactionsBuilder()
                     .setProducerId(end.producerId())
                     .setFirstOffset(end.firstOffset())
                     .setLastOffset(end.lastOffset())
                     .setCommitted(end.commit()));
         }
         return plan.build();
+    }
+
+    /** Omits the transactions whose records were uploaded. The object store has their real outcome. */
+    static List<PartitionRecovery.TransactionEnd> reportedTransactions(PartitionRecovery recovery) {
+        return recovery.source().stream().flatMap(source -> source.transactions().stream())
+                .filter(end -> end.lastOffset() >= recovery.uploadedEndOffset()).toList();
     }
 }

@@ -113,7 +113,7 @@ final class RecoveryPlanner {
                     topic,
                     partition,
                     RecoveryAction.RECOVERY_ACTION_KEEP,
-                    "a majority of its replicas can elect a leader");
+                    "a majority of its replicas seems able to elect a leader; if it gets none, add --force");
         }
         // Such a replica could return with its vote, or with records that the others lack.
         for (Map.Entry<Integer, Survivor> survivor : survivors.entrySet()) {
@@ -146,6 +146,20 @@ final class RecoveryPlanner {
         return options.allowEmpty()
                 ? new Choice(topic, partition, RecoveryAction.RECOVERY_ACTION_EMPTY, "", source, LogSurvey.EMPTY, 0)
                 : blocked(topic, partition, "no replica has a usable log, and the request does not allow an empty one");
+    }
+
+    /**
+     * Blocks a recovery while a transaction coordinator is down, but could return. That coordinator would not know that
+     * the recovery has aborted its transactions in this partition, and would commit them in the others.
+     *
+     * @param coordinators the choices for all partitions of {@code __transactions}
+     */
+    static Choice requireCoordinators(Choice choice, List<Choice> coordinators) {
+        return coordinators.stream()
+                .filter(it -> choice.recovers() && it.action() == RecoveryAction.RECOVERY_ACTION_BLOCKED)
+                .findFirst()
+                .map(it -> blocked(choice.topic(), choice.partition(), "transaction coordinator " + it.partition() + " is down, because " + it.reason()))
+                .orElse(choice);
     }
 
     private static Choice blocked(TopicMetadata topic, int partition, String reason) {

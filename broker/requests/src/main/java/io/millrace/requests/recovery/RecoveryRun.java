@@ -75,6 +75,8 @@ final class RecoveryRun {
     List<PartitionRecoveryPlan> run(List<PartitionTarget> partitions, boolean dryRun) {
         readMetadata();
         Map<PartitionKey, RecoveryPlanner.Choice> choices = choose(partitions, options, false);
+        List<RecoveryPlanner.Choice> coordinators = recovering(choices).isEmpty() ? List.of() : surveyCoordinators();
+        choices.replaceAll((key, choice) -> RecoveryPlanner.requireCoordinators(choice, coordinators));
         if (!dryRun && !recovering(choices).isEmpty()) {
             List<RecoveryPlanner.Choice> first = recovering(choices);
             await(controller.stopPartitions(
@@ -82,7 +84,7 @@ final class RecoveryRun {
             readMetadata();
             choices.putAll(choose(first.stream().map(RecoveryRun::targetOf).toList(), options, true));
         }
-        Map<PartitionKey, MetadataCommand.RecoveredPartition> next = nextGenerations(recovering(choices), dryRun);
+        Map<PartitionKey, MetadataCommand.RecoveredPartition> next = nextGenerations(recovering(choices), coordinators, dryRun);
         if (!dryRun && !next.isEmpty()) {
             await(controller.recoverPartitions(List.copyOf(next.values()), timeLeft()));
             readMetadata();
@@ -149,6 +151,15 @@ final class RecoveryRun {
         return choices;
     }
 
+    /** Returns the state of each transaction coordinator. The logs of those without a leader are added to the evidence. */
+    private List<RecoveryPlanner.Choice> surveyCoordinators() {
+        List<PartitionTarget> partitions = metadata.topic(TopicName.TRANSACTIONS).stream()
+                .flatMap(topic -> IntStream.range(0, topic.partitionCount())
+                        .mapToObj(partition -> new PartitionTarget(topic.name(), topic.id(), partition)))
+                .toList();
+        return List.copyOf(choose(partitions, new RecoveryPlanner.Options(false, true, 0), false).values());
+    }
+
     private static ReplicaId replicaOf(PartitionTarget partition, int broker) {
         return new ReplicaId(partition.topic(), partition.topicId(), partition.partition(), broker);
     }
@@ -201,8 +212,8 @@ final class RecoveryRun {
     // The next generation
 
     private Map<PartitionKey, MetadataCommand.RecoveredPartition> nextGenerations(
-            List<RecoveryPlanner.Choice> choices, boolean dryRun) {
-        Set<OpenTransaction> committed = choices.isEmpty() ? Set.of() : askCoordinators(choices, dryRun);
+            List<RecoveryPlanner.Choice> choices, List<RecoveryPlanner.Choice> coordinators, boolean dryRun) {
+        Set<OpenTransaction> committed = choices.isEmpty() ? Set.of() : askCoordinators(coordinators, choices, dryRun);
         RecoveryPlanner planner = new RecoveryPlanner(metadata, services.alive(), options);
         Map<PartitionKey, MetadataCommand.RecoveredPartition> next = new LinkedHashMap<>();
         for (RecoveryPlanner.Choice choice : choices) {
@@ -216,32 +227,20 @@ final class RecoveryRun {
         return next;
     }
 
-    /**
-     * Returns the open transactions that a running coordinator has committed. The logs of the coordinators that have lost
-     * their majority are added to the evidence instead.
-     */
-    private Set<OpenTransaction> askCoordinators(List<RecoveryPlanner.Choice> choices, boolean dryRun) {
-        TopicMetadata topic = metadata.topic(TopicName.TRANSACTIONS).orElse(null);
+    /** Returns the open transactions that a running coordinator has committed. */
+    private Set<OpenTransaction> askCoordinators(List<RecoveryPlanner.Choice> coordinators, List<RecoveryPlanner.Choice> choices, boolean dryRun) {
         Set<OpenTransaction> committed = new HashSet<>();
-        if (topic == null) {
-            return committed;
-        }
         List<OpenTransaction> open =
                 choices.stream().flatMap(choice -> choice.log().open().stream()).toList();
         SortedSet<PartitionKey> recovering = new TreeSet<>();
         choices.stream().filter(any -> !dryRun).forEach(choice -> recovering.add(choice.key()));
-        List<PartitionTarget> coordinators = IntStream.range(0, topic.partitionCount())
-                .mapToObj(partition -> new PartitionTarget(topic.name(), topic.id(), partition))
-                .toList();
-        for (RecoveryPlanner.Choice coordinator : choose(
-                        coordinators, new RecoveryPlanner.Options(false, true, 0), false)
-                .values()) {
+        for (RecoveryPlanner.Choice coordinator : coordinators) {
             boolean isChosen = choices.stream().anyMatch(choice -> choice.key().equals(coordinator.key()));
             if (coordinator.action() == RecoveryAction.RECOVERY_ACTION_KEEP && !isChosen) {
                 long deadlineMillis =
                         services.monotonicMillis().getAsLong() + timeLeft().toMillis();
                 committed.addAll(await(services.transactions()
-                        .prepareRecovery(topic, coordinator.partition(), recovering, open, deadlineMillis)));
+                        .prepareRecovery(coordinator.topic(), coordinator.partition(), recovering, open, deadlineMillis)));
             }
         }
         return committed;
@@ -280,8 +279,7 @@ final class RecoveryRun {
                 source.brokerId(),
                 Math.max(source.endOffset(), recovery.uploadedEndOffset()),
                 recovery.nextOffset());
-        source.transactions()
-                .forEach(end -> LOG.warn(
+        RecoveryConversions.reportedTransactions(planned.recovery()).forEach(end -> LOG.warn(
                         "The recovery of {} has {} the transaction of producer {} at offsets {} to {}",
                         partition,
                         end.commit() ? "committed" : "aborted",

@@ -72,6 +72,29 @@ class RecoveryPlannerTest {
     }
 
     @Test
+    void recoveryWaitsForACoordinatorThatCouldReturn() {
+        TopicMetadata transactions = topic(TopicName.TRANSACTIONS, 1, 2);
+        var choice = choose(ORDERS, DEFAULTS, log(1, 5), Survivor.WITHOUT_LOG, Survivor.WITHOUT_LOG);
+        var running = choose(transactions, DEFAULTS, log(1, 5), log(1, 5));
+        var lost = choose(transactions, DEFAULTS, log(1, 5), Survivor.WITHOUT_LOG);
+        var down = choose(transactions, DEFAULTS, log(1, 5), UNREACHABLE);
+
+        assertThat(RecoveryPlanner.requireCoordinators(choice, List.of(running, lost))).isEqualTo(choice);
+        assertThat(RecoveryPlanner.requireCoordinators(choice, List.of(running, down)).reason())
+                .isEqualTo("transaction coordinator 0 is down, because broker 2 is unreachable");
+    }
+
+    @Test
+    void planOmitsTransactionsThatWereUploaded() {
+        var open = List.of(new OpenTransaction(7, (short) 4, 3, 3));
+        var survivor = new Survivor(new LogSurvey(5, 1, 4, 3, 1, open), "", true);
+        var choice = choose(ORDERS, DEFAULTS, survivor, Survivor.WITHOUT_LOG, Survivor.WITHOUT_LOG);
+
+        assertThat(RecoveryConversions.toMessage(choice, next(choice, 3)).getTransactionsList()).hasSize(1);
+        assertThat(RecoveryConversions.toMessage(choice, next(choice, 4)).getTransactionsList()).isEmpty();
+    }
+
+    @Test
     void laterTermWinsEvenIfThatReplicaHasNoVote() {
         assertThat(choose(
                                 ORDERS,

@@ -1,5 +1,8 @@
 package io.millrace.coordinator.transaction.state;
 
+import io.millrace.coordinator.runtime.CoordinatorClient;
+import io.millrace.protocol.TopicName;
+import io.millrace.controller.metadata.TopicMetadata;
 import static io.millrace.coordinator.transaction.state.Rejections.invalid;
 import static io.millrace.coordinator.transaction.state.Rejections.rejectEnded;
 import static io.millrace.coordinator.transaction.state.Rejections.rejectStaleWrite;
@@ -126,6 +129,8 @@ public final class TransactionStateMachine
     private final List<StateChange.Completion<TransactionReply>> completions = new ArrayList<>();
     private final List<Effect> effects = new ArrayList<>();
     private Optional<Decision.Deferral> deferral = Optional.empty();
+
+    private Optional<TopicMetadata> groupsTopic = Optional.empty();
 
     /**
      * Takes over a replayed table. The first call of {@link #metadataChanged} resumes its transactions.
@@ -426,10 +431,17 @@ public final class TransactionStateMachine
         new TreeMap<>(table.all()).forEach((id, state) -> {
             if (state.isOpen()
                     && !state.stored().getDamaged()
-                    && state.participants().partitions().stream().anyMatch(recovering.partitions()::contains)) {
+                    && logsOf(state.participants()).anyMatch(recovering.partitions()::contains)) {
                 store(id, decide(state, Outcome.ABORTED_BY_OPERATOR, true));
             }
         });
+    }
+
+    /** Returns the partitions that store a transaction's records and group offsets. */
+    private Stream<PartitionKey> logsOf(Participants participants) {
+        Stream<PartitionKey> ofGroups = groupsTopic.stream().flatMap(topic -> participants.groups().stream()
+                .map(group -> new PartitionKey(topic.id(), CoordinatorClient.partitionOf(group, topic))));
+        return Stream.concat(participants.partitions().stream(), ofGroups);
     }
 
     /** Returns the state with an outcome. The caller must store it. */
@@ -548,6 +560,7 @@ public final class TransactionStateMachine
     public StateChange<KeyedRecord<StoredTransactionRecord>, TransactionReply> metadataChanged(
             ClusterMetadata metadata, long nowMillis) {
         this.nowMillis = nowMillis;
+        groupsTopic = metadata.topic(TopicName.GROUPS);
         if (!resumed) {
             resumed = true;
             new TreeMap<>(table.all()).forEach((id, state) -> {

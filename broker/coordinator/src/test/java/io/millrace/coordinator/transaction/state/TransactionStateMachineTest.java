@@ -1,5 +1,12 @@
 package io.millrace.coordinator.transaction.state;
 
+import org.junit.jupiter.params.provider.CsvSource;
+import java.util.TreeSet;
+import java.util.TreeMap;
+import java.util.OptionalInt;
+import java.util.UUID;
+import io.millrace.protocol.TopicName;
+import io.millrace.controller.metadata.TopicMetadata;
 import static io.millrace.coordinator.transaction.TransactionMessages.NO_SPARE;
 import static io.millrace.coordinator.transaction.TransactionMessages.addCommand;
 import static io.millrace.coordinator.transaction.TransactionMessages.barrierRecord;
@@ -514,6 +521,22 @@ class TransactionStateMachineTest {
         assertThat(add(2, A)).isEqualTo(CONCURRENT);
         writeMarkers();
         assertThat(completed.values()).containsExactly(added(2));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"5, 0, true", "5, 1, false", "8, 0, true"})
+    void recoveryAbortsATransactionWithRecordsOrOffsetsInItsPartition(long topicId, int partition, boolean aborts) {
+        var groups = new TopicMetadata(TopicName.GROUPS, 8, new UUID(0, 8), 1, List.of(List.of(1)));
+        var metadata = new ClusterMetadata(Optional.of("c"), 1, OptionalInt.of(1), new TreeMap<>(), new TreeSet<>(), new TreeMap<>(Map.of(groups.name(), groups)), 9);
+        apply(machine.metadataChanged(metadata, now));
+        open();
+        add(0, G);
+        var command = TransactionCommand.newBuilder();
+        command.getCheckParticipationsBuilder().setRecovering(Participants.ofPartition(new PartitionKey(topicId, partition)).toMessage());
+
+        send(command.build());
+
+        assertThat(counted.contains(Outcome.ABORTED_BY_OPERATOR)).isEqualTo(aborts);
     }
 
     @Test
