@@ -206,7 +206,8 @@ final class RecoverPartitionsCommand extends ClientCommand {
     }
 
     private static String describe(RecoveryPlan plan) {
-        String next = "; continues at offset " + plan.nextOffset();
+        String next =
+                "; continues at offset " + plan.nextOffset() + (plan.reason().isEmpty() ? "" : "; " + plan.reason());
         return switch (plan.action()) {
             case KEEP -> "is not changed: " + plan.reason();
             case BLOCKED -> "must wait: " + plan.reason();

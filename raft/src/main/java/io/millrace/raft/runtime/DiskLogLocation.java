@@ -113,8 +113,8 @@ final class DiskLogLocation implements LogWriter.LogLocation {
     }
 
     /**
-     * Takes over a log of an earlier generation, or sets it aside. An empty file then records the generation, because a
-     * log that is being rebuilt has only old terms too. The steps are repeated after a crash.
+     * Takes over a log of an earlier generation, keeps it, or sets it aside. An empty file then records the generation,
+     * because a log that is being rebuilt has only old terms too. The steps are repeated after a crash.
      *
      * @return false if the log lacks entries that the takeover needs
      */
@@ -125,13 +125,13 @@ final class DiskLogLocation implements LogWriter.LogLocation {
         }
         long recordedTerm = bound().lastTerm();
         LogPosition last = lastPositionOrQuarantine();
-        LogPosition kept = recovery.takeover().map(GroupRecovery.Takeover::last).orElse(LogPosition.ZERO);
+        LogPosition kept = recovery.takeover().isPresent() ? recovery.sourceEnd() : LogPosition.ZERO;
         // A later term shows that this member has already run in this generation, and has lost only the mark or its
         // log.
         if (Math.max(recordedTerm, last.term()) <= recovery.term()) {
             if (!last.isAtLeastAsUpToDateAs(kept)) {
                 return false;
-            } else if (kept.index() == 0 && last.index() > 0) {
+            } else if (kept.index() == 0 && !recovery.isPrefixOfSource(last)) {
                 LOG.warn("Setting the log of {} aside, because its partition was recovered without it", group.id());
                 quarantine();
             }

@@ -16,22 +16,28 @@ import java.util.Set;
 /**
  * What a member knows about the latest recovery of its group from a lost majority
  * (docs/design/recovery.md#recovering-a-partition). A recovery starts a new generation of the group from the log of one
- * member. All other logs of earlier generations are set aside.
+ * member. That member is the <i>source</i>. The others keep their logs only if these are a prefix of its log.
  *
  * @param generation the number of recoveries, which is part of the group's address
  * @param term the first term of this generation. It exceeds all terms of earlier generations.
+ * @param sourceEnd the last entry that the source has kept. It is {@link LogPosition#ZERO} if the source has kept none,
+ *     or if it is no longer known.
  * @param takeover present on the member that starts as the only voter
  */
-public record GroupRecovery(int generation, long term, Optional<Takeover> takeover) {
-    public static final GroupRecovery NONE = new GroupRecovery(0, 0, Optional.empty());
+public record GroupRecovery(int generation, long term, LogPosition sourceEnd, Optional<Takeover> takeover) {
+    public static final GroupRecovery NONE = new GroupRecovery(0, 0, LogPosition.ZERO, Optional.empty());
 
     /**
      * The change of the surviving log.
      *
-     * @param last the last entry that stays, or {@link LogPosition#ZERO} to start with an empty log
      * @param records the payloads of the {@code DATA} entries that follow the new configuration
      */
-    public record Takeover(LogPosition last, List<Payload> records) {}
+    public record Takeover(List<Payload> records) {}
+
+    /** Returns whether a log with this last entry is certainly a prefix of the source's log (Raft Takeover(LogPosition last, List<Payload> records) {}5.3). */
+    boolean isPrefixOfSource(LogPosition last) {
+        return last.index() == 0 || (last.term() == sourceEnd.term() && last.index() <= sourceEnd.index());
+    }
 
     /**
      * Returns the first configuration of this generation. The term serves as the incarnation, because no earlier
@@ -39,11 +45,11 @@ public record GroupRecovery(int generation, long term, Optional<Takeover> takeov
      */
     Configuration firstConfiguration(NodeId self) {
         return new Configuration(
-                new LogPosition(takeover.orElseThrow().last().index() + 1, term),
+                new LogPosition(sourceEnd.index() + 1, term),
                 Membership.ofVoters(Set.of(self)).with(self, Membership.MemberType.VOTER, term));
     }
 
-    /** Returns the entries that follow the last one of the takeover. */
+    /** Returns the entries that the source appends. */
     List<Entry> firstEntries(NodeId self) {
         Configuration first = firstConfiguration(self);
         List<Entry> entries = new ArrayList<>();

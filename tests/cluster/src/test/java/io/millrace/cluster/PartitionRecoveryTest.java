@@ -97,7 +97,9 @@ class PartitionRecoveryTest {
                         () -> assertThat(cluster.administer("cluster", "status").out())
                                 .contains("it was recovered", "broker 2: was declared lost"));
 
-                assertThat(cluster.administer("topic", "reassign", "orders:0", "--cancel").err()).contains("would leave only one");
+                assertThat(cluster.administer("topic", "reassign", "orders:0", "--cancel")
+                                .err())
+                        .contains("would leave only one");
 
                 cluster.startAll(List.of(2));
                 Await.until("the replicas are rebuilt", () -> client.admin().listReassignments(), List::isEmpty);
@@ -124,7 +126,7 @@ class PartitionRecoveryTest {
             awaitCopy(cluster, client, "orders", 3);
             cluster.pause(1);
             cluster.pause(2);
-            String survivor = "--bootstrap=" + cluster.addresses().get(2);
+            String survivor = "--bootstrap-server=" + cluster.addresses().get(2);
             Await.untilAsserted(() -> admin(cluster, "broker declare-lost 1 2 " + survivor));
 
             cluster.recoverPartitions(survivor);
@@ -142,6 +144,38 @@ class PartitionRecoveryTest {
             try (Stream<Path> logs = Files.list(cluster.dataOf(1).resolve("replicas"))) {
                 assertThat(logs).anyMatch(log -> log.getFileName().toString().matches("orders-0~\\d+\\.damaged"));
             }
+        }
+    }
+
+    /** The survey reads only the end of a log, so it chooses the first of two equal logs despite its damage. */
+    @Test
+    @Tag("full")
+    void intactSurvivorRepairsASourceWithOldDamage(@TempDir Path directory) throws Exception {
+        try (ProcessCluster cluster = new ProcessCluster(directory, 4, id -> SETTINGS);
+                MillraceClient client = cluster.client();
+                Producer producer = client.newProducer()) {
+            cluster.startAll();
+            admin(cluster, "topic create orders --assign 0=1,2,3,4 --config segment.bytes=4194304");
+            String value = "x".repeat(50_000);
+            IntStream.range(0, 600).forEach(any -> producer.sendSync(record("orders", value)));
+            awaitCopy(cluster, client, "orders", 2);
+            awaitCopy(cluster, client, "orders", 3);
+            cluster.killAndWipe(4);
+            cluster.stop(2);
+            cluster.killAndWipe(1);
+            try (var logs = Files.newDirectoryStream(cluster.dataOf(2).resolve("replicas"), "orders-0~*")) {
+                Path segment = logs.iterator().next().resolve("00000000000000000001.log");
+                byte[] bytes = Files.readAllBytes(segment);
+                bytes[bytes.length / 2] ^= 1;
+                Files.write(segment, bytes);
+            }
+            cluster.startAll(List.of(1, 2, 4));
+
+            assertThat(cluster.recoverPartitions()).contains("orders:0 from broker 2");
+
+            Await.until("the replicas are rebuilt", () -> client.admin().listReassignments(), List::isEmpty);
+            assertThat(admin(cluster, "consume orders --until-end").lines().count())
+                    .isEqualTo(600);
         }
     }
 

@@ -10,12 +10,9 @@ import io.millrace.raft.log.SegmentedLog;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.function.Consumer;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** The read-only access to this broker's replicas that a recovery from a lost majority needs. Thread-safe. */
 public final class StoredReplicas {
-    private static final Logger LOG = LoggerFactory.getLogger(StoredReplicas.class);
 
     private final ReplicaRegistry registry;
 
@@ -37,33 +34,33 @@ public final class StoredReplicas {
     /**
      * Reads the end of a replica's log; see {@link LogSurvey#of}. Blocks.
      *
-     * @return empty if the log is lost or corrupt. A replica that has never had an entry has an empty log instead.
+     * @return empty if the log is lost. A replica that has never had an entry has an empty log instead.
+     * @throws LogCorruptedException if the log is corrupt or foreign
+     * @throws CorruptRecordBatchException if one of its batches is corrupt
      * @throws IOException if the disk fails
      */
     public Optional<LogSurvey> survey(ReplicaId id, TopicMetadata topic, long tailBytes, Consumer<RecordBatch> tail)
             throws IOException {
         Optional<LogSurvey> found = Optional.empty();
-        try {
-            SegmentedLog log = registry.openForReading(id).orElse(null);
-            if (log != null) {
-                try {
-                    found = LogSurvey.of(
-                            log,
-                            registry.filesOf(id),
-                            registry.host.spec(id, topic).dedup(),
-                            tailBytes,
-                            tail);
-                } finally {
-                    log.abandon();
-                }
+        SegmentedLog log = registry.openForReading(id).orElse(null);
+        if (log != null) {
+            try {
+                found = LogSurvey.of(
+                        log, registry.filesOf(id), registry.host.spec(id, topic).dedup(), tailBytes, tail);
+            } finally {
+                log.abandon();
             }
-        } catch (LogCorruptedException | CorruptRecordBatchException e) {
-            LOG.warn("A recovery cannot use the log of {}: {}", id, e.getMessage());
-            return Optional.empty();
         }
-        boolean isNew = registry.host.isBootstrapMember(id, topic)
-                && !registry.resources.openLogs().hasTraceOf(id);
-        return found.filter(log -> log.lastIndex() > 0)
+
+        boolean beginsEmpty = registry.host.isBootstrapMember(id, topic)
+                || registry.host
+                        .spec(id, topic)
+                        .recovery()
+                        .source()
+                        .filter(source -> source.brokerId() == id.brokerId() && source.lastIndex() == 0)
+                        .isPresent();
+        boolean isNew = beginsEmpty && !registry.resources.openLogs().hasTraceOf(id);
+        return found.filter(survey -> survey.lastIndex() > 0)
                 .or(() -> Optional.of(LogSurvey.EMPTY).filter(any -> isNew));
     }
 }

@@ -14,6 +14,8 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.node.lifecycle.StoredReplicas;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.record.CorruptRecordBatchException;
+import io.millrace.raft.log.LogCorruptedException;
 import io.millrace.raft.runtime.RaftContext;
 import io.millrace.raft.transport.PeerMessaging;
 import java.io.IOException;
@@ -113,8 +115,10 @@ public final class LogSurveyor {
         long tailBytes = id.topic().equals(TopicName.TRANSACTIONS) ? Long.MAX_VALUE : TAIL_BYTES;
         try {
             return replicas.survey(id, topic, tailBytes, batch -> commits.add(id.topic(), batch))
-                    .map(log -> new Survivor(log, "", true))
+                    .map(Survivor::of)
                     .orElse(Survivor.WITHOUT_LOG);
+        } catch (LogCorruptedException | CorruptRecordBatchException e) {
+            return Survivor.CORRUPT;
         } catch (IOException e) {
             return Survivor.unavailable(
                     "cannot read its log (" + e.getMessage() + "); repair its disk, or stop it and declare it lost");

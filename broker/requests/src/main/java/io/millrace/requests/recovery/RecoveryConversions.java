@@ -1,9 +1,9 @@
 package io.millrace.requests.recovery;
 
-import java.util.List;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.partition.replica.api.PartitionRecovery;
 import io.millrace.protocol.v1.PartitionRecoveryPlan;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The conversion of a recovery's decisions to the messages of the API. */
@@ -36,7 +36,9 @@ final class RecoveryConversions {
 
     /** Omits the transactions whose records were uploaded. The object store has their real outcome. */
     static List<PartitionRecovery.TransactionEnd> reportedTransactions(PartitionRecovery recovery) {
-        return recovery.source().stream().flatMap(source -> source.transactions().stream())
-                .filter(end -> end.lastOffset() >= recovery.uploadedEndOffset()).toList();
+        return recovery.source().stream()
+                .flatMap(source -> source.transactions().stream())
+                .filter(end -> end.lastOffset() >= recovery.uploadedEndOffset())
+                .toList();
     }
 }

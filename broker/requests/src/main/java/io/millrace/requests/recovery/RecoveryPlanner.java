@@ -38,7 +38,7 @@ final class RecoveryPlanner {
     /**
      * The decision for one partition.
      *
-     * @param reason why the partition is not recovered; empty if it is
+     * @param reason why the partition is not recovered; if it is, a warning or empty
      * @param source the broker whose replica becomes the only voter
      * @param log the part of its log that stays
      * @param lastTerm the highest term in any surviving log
@@ -56,7 +56,7 @@ final class RecoveryPlanner {
         }
 
         boolean recovers() {
-            return reason.isEmpty();
+            return action != RecoveryAction.RECOVERY_ACTION_KEEP && action != RecoveryAction.RECOVERY_ACTION_BLOCKED;
         }
 
         PartitionKey key() {
@@ -135,16 +135,28 @@ final class RecoveryPlanner {
                 .orElse(null);
         int source = best != null ? best.getKey() : hostOfEmptyLog(topic, partition, survivors.keySet());
         long lastTerm = best != null ? best.getValue().lastTerm() : 0;
+        Set<Integer> corrupt = Maps.filterValues(survivors, Survivor::corrupt).keySet();
+        String warning = corrupt.isEmpty()
+                ? ""
+                : "the logs on the brokers " + corrupt + " are corrupt or foreign, and are not used; to rescue"
+                        + " their records first, see \"A replica has lost data\" in docs/guides/recovery.md";
         if (topic.name().equals(TopicName.TRANSACTIONS)) {
             // A stale coordinator would reuse epochs and transaction numbers, and could reverse an outcome.
             return new Choice(
                     topic, partition, RecoveryAction.RECOVERY_ACTION_RESET, "", source, LogSurvey.EMPTY, lastTerm);
         } else if (best != null) {
             return new Choice(
-                    topic, partition, RecoveryAction.RECOVERY_ACTION_RECOVER, "", source, best.getValue(), lastTerm);
+                    topic,
+                    partition,
+                    RecoveryAction.RECOVERY_ACTION_RECOVER,
+                    warning,
+                    source,
+                    best.getValue(),
+                    lastTerm);
         }
         return options.allowEmpty()
-                ? new Choice(topic, partition, RecoveryAction.RECOVERY_ACTION_EMPTY, "", source, LogSurvey.EMPTY, 0)
+                ? new Choice(
+                        topic, partition, RecoveryAction.RECOVERY_ACTION_EMPTY, warning, source, LogSurvey.EMPTY, 0)
                 : blocked(topic, partition, "no replica has a usable log, and the request does not allow an empty one");
     }
 
@@ -158,7 +170,10 @@ final class RecoveryPlanner {
         return coordinators.stream()
                 .filter(it -> choice.recovers() && it.action() == RecoveryAction.RECOVERY_ACTION_BLOCKED)
                 .findFirst()
-                .map(it -> blocked(choice.topic(), choice.partition(), "transaction coordinator " + it.partition() + " is down, because " + it.reason()))
+                .map(it -> blocked(
+                        choice.topic(),
+                        choice.partition(),
+                        "transaction coordinator " + it.partition() + " is down, because " + it.reason()))
                 .orElse(choice);
     }
 

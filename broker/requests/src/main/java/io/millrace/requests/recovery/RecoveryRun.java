@@ -84,7 +84,8 @@ final class RecoveryRun {
             readMetadata();
             choices.putAll(choose(first.stream().map(RecoveryRun::targetOf).toList(), options, true));
         }
-        Map<PartitionKey, MetadataCommand.RecoveredPartition> next = nextGenerations(recovering(choices), coordinators, dryRun);
+        Map<PartitionKey, MetadataCommand.RecoveredPartition> next =
+                nextGenerations(recovering(choices), coordinators, dryRun);
         if (!dryRun && !next.isEmpty()) {
             await(controller.recoverPartitions(List.copyOf(next.values()), timeLeft()));
             readMetadata();
@@ -157,7 +158,8 @@ final class RecoveryRun {
                 .flatMap(topic -> IntStream.range(0, topic.partitionCount())
                         .mapToObj(partition -> new PartitionTarget(topic.name(), topic.id(), partition)))
                 .toList();
-        return List.copyOf(choose(partitions, new RecoveryPlanner.Options(false, true, 0), false).values());
+        return List.copyOf(choose(partitions, new RecoveryPlanner.Options(false, true, 0), false)
+                .values());
     }
 
     private static ReplicaId replicaOf(PartitionTarget partition, int broker) {
@@ -228,7 +230,8 @@ final class RecoveryRun {
     }
 
     /** Returns the open transactions that a running coordinator has committed. */
-    private Set<OpenTransaction> askCoordinators(List<RecoveryPlanner.Choice> coordinators, List<RecoveryPlanner.Choice> choices, boolean dryRun) {
+    private Set<OpenTransaction> askCoordinators(
+            List<RecoveryPlanner.Choice> coordinators, List<RecoveryPlanner.Choice> choices, boolean dryRun) {
         Set<OpenTransaction> committed = new HashSet<>();
         List<OpenTransaction> open =
                 choices.stream().flatMap(choice -> choice.log().open().stream()).toList();
@@ -240,7 +243,8 @@ final class RecoveryRun {
                 long deadlineMillis =
                         services.monotonicMillis().getAsLong() + timeLeft().toMillis();
                 committed.addAll(await(services.transactions()
-                        .prepareRecovery(coordinator.topic(), coordinator.partition(), recovering, open, deadlineMillis)));
+                        .prepareRecovery(
+                                coordinator.topic(), coordinator.partition(), recovering, open, deadlineMillis)));
             }
         }
         return committed;
@@ -279,7 +283,8 @@ final class RecoveryRun {
                 source.brokerId(),
                 Math.max(source.endOffset(), recovery.uploadedEndOffset()),
                 recovery.nextOffset());
-        RecoveryConversions.reportedTransactions(planned.recovery()).forEach(end -> LOG.warn(
+        RecoveryConversions.reportedTransactions(planned.recovery())
+                .forEach(end -> LOG.warn(
                         "The recovery of {} has {} the transaction of producer {} at offsets {} to {}",
                         partition,
                         end.commit() ? "committed" : "aborted",

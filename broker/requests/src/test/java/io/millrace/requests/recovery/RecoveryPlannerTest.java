@@ -79,19 +79,31 @@ class RecoveryPlannerTest {
         var lost = choose(transactions, DEFAULTS, log(1, 5), Survivor.WITHOUT_LOG);
         var down = choose(transactions, DEFAULTS, log(1, 5), UNREACHABLE);
 
-        assertThat(RecoveryPlanner.requireCoordinators(choice, List.of(running, lost))).isEqualTo(choice);
-        assertThat(RecoveryPlanner.requireCoordinators(choice, List.of(running, down)).reason())
+        assertThat(RecoveryPlanner.requireCoordinators(choice, List.of(running, lost)))
+                .isEqualTo(choice);
+        assertThat(RecoveryPlanner.requireCoordinators(choice, List.of(running, down))
+                        .reason())
                 .isEqualTo("transaction coordinator 0 is down, because broker 2 is unreachable");
     }
 
     @Test
     void planOmitsTransactionsThatWereUploaded() {
         var open = List.of(new OpenTransaction(7, (short) 4, 3, 3));
-        var survivor = new Survivor(new LogSurvey(5, 1, 4, 3, 1, open), "", true);
+        var survivor = Survivor.of(new LogSurvey(5, 1, 4, 3, 1, open));
         var choice = choose(ORDERS, DEFAULTS, survivor, Survivor.WITHOUT_LOG, Survivor.WITHOUT_LOG);
 
-        assertThat(RecoveryConversions.toMessage(choice, next(choice, 3)).getTransactionsList()).hasSize(1);
-        assertThat(RecoveryConversions.toMessage(choice, next(choice, 4)).getTransactionsList()).isEmpty();
+        assertThat(RecoveryConversions.toMessage(choice, next(choice, 3)).getTransactionsList())
+                .hasSize(1);
+        assertThat(RecoveryConversions.toMessage(choice, next(choice, 4)).getTransactionsList())
+                .isEmpty();
+    }
+
+    @Test
+    void planNamesTheCorruptLogsThatItDoesNotUse() {
+        var choice = choose(ORDERS, DEFAULTS, Survivor.WITHOUT_LOG, Survivor.CORRUPT, log(1, 5));
+
+        assertThat(choice.recovers()).isTrue();
+        assertThat(choice.reason()).contains("[2] are corrupt");
     }
 
     @Test
@@ -115,7 +127,7 @@ class RecoveryPlannerTest {
 
     @Test
     void neverWrittenPartitionIsNotCalledEmpty() {
-        Survivor neverWritten = new Survivor(LogSurvey.EMPTY, "", true);
+        Survivor neverWritten = Survivor.of(LogSurvey.EMPTY);
 
         assertThat(choose(ORDERS, DEFAULTS, Survivor.WITHOUT_LOG, Survivor.WITHOUT_LOG, neverWritten)
                         .action())
@@ -216,7 +228,7 @@ class RecoveryPlannerTest {
     }
 
     private static Survivor log(long term, long index) {
-        return new Survivor(new LogSurvey(index, term, 10 * index, 10 * index, 1, List.of()), "", true);
+        return Survivor.of(new LogSurvey(index, term, 10 * index, 10 * index, 1, List.of()));
     }
 
     private RecoveryPlanner planner(RecoveryPlanner.Options options) {

@@ -9,7 +9,7 @@ import java.util.List;
  *
  * @param partition the partition
  * @param action what happens to it
- * @param reason why it is kept or blocked
+ * @param reason why it is kept or blocked; if it is recovered, a warning or empty
  * @param sourceBroker the broker whose replica becomes the only voter
  * @param endOffset the end of the surviving records, including those in the object store; any later records are lost
  * @param nextOffset the offset of the first new record
@@ -30,7 +30,7 @@ public record RecoveryPlan(
      *
      * @param partition the partition
      * @param action what happens to it
-     * @param reason why it is kept or blocked
+     * @param reason why it is kept or blocked; if it is recovered, a warning or empty
      * @param sourceBroker the broker whose replica becomes the only voter
      * @param endOffset the end of the surviving records
      * @param nextOffset the offset of the first new record

@@ -266,7 +266,7 @@ class RedoLogTest {
                     redo.table);
 
             forgetDeletedFiles();
-idle.crash(new Random(position));
+            idle.crash(new Random(position));
             assertThat(List.of(LossMark.read(busy), LossMark.read(idle))).containsOnly(LossMark.SUSPECTED);
             assertThat(damaged.list()).isEmpty();
         }
@@ -351,7 +351,7 @@ idle.crash(new Random(position));
         }
         assertThat(root.resolve("redo")).isEmptyDirectory();
         Files.write(segment, beforeAppend);
-forgetDeletedFiles();
+        forgetDeletedFiles();
 
         RedoLog.start(
                         root.resolve("crashed"),

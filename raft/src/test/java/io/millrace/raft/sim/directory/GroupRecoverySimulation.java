@@ -119,9 +119,13 @@ public final class GroupRecoverySimulation implements DirectoryCluster.Applicati
         cutOff.clear();
         for (DirectoryBroker broker : cluster.brokers()) {
             broker.cancelPowerFailure();
-            if (!broker.equals(survivor) && random.nextBoolean()) {
+            // A second survivor occurs in a larger group, or in a forced recovery.
+            if (broker.equals(survivor) || random.nextInt(4) == 0) {
+                continue;
+            }
+            if (random.nextBoolean()) {
                 broker.wipe();
-            } else if (!broker.equals(survivor)) {
+            } else {
                 cutOff.add(broker.id);
                 registeredDirectories.remove(broker.id);
             }
@@ -332,7 +336,8 @@ public final class GroupRecoverySimulation implements DirectoryCluster.Applicati
                             new GroupRecovery(
                                     running.number(),
                                     running.term(),
-                                    Optional.of(new GroupRecovery.Takeover(running.kept(), List.of(running.gap())))
+                                    view.rebuilding() && hasOriginalDisk ? running.kept() : LogPosition.ZERO,
+                                    Optional.of(new GroupRecovery.Takeover(List.of(running.gap())))
                                             .filter(any -> isSource && hasOriginalDisk))),
                     this::onEvent);
         }
@@ -344,6 +349,10 @@ public final class GroupRecoverySimulation implements DirectoryCluster.Applicati
             } else if (event instanceof RaftEvent.Appended appended) {
                 appended.entries().forEach(entry -> entries.put(entry.index(), entry));
             } else if (event instanceof RaftEvent.Truncated truncated) {
+                if (entries.tailMap(truncated.fromIndex()).values().stream()
+                        .anyMatch(it -> it.term() < running.term())) {
+                    throw new AssertionError("broker " + broker.id + " has truncated entries of an earlier generation");
+                }
                 entries.tailMap(truncated.fromIndex()).clear();
             } else if (event instanceof RaftEvent.Committed committed) {
                 entries.subMap(commitIndex, false, committed.index(), true)

@@ -23,7 +23,7 @@ class GroupRecoverySimulationTest {
                     "io.millrace.raft.runtime.RaftGroup",
                     ".inGeneration(recovery.generation())",
                     ""),
-            Mutant.of("the other logs are kept", LOCATION, "kept.index() == 0 && last.index() > 0", "false"),
+            Mutant.of("the other logs are kept", LOCATION, "!recovery.isPrefixOfSource(last)", "false"),
             Mutant.of("an interrupted takeover is not undone", LOCATION, "log.truncateFrom(kept.index() + 1);", ""),
             Mutant.of(
                     "the source keeps its loss mark", LOCATION, "clearLossMark(); // The operator", "// The operator"),

@@ -1,15 +1,15 @@
 package io.millrace.cluster.combined;
 
-import io.millrace.cluster.combined.model.Event;
-import io.millrace.cluster.combined.model.Event.Appended;
-import io.millrace.cluster.combined.model.Event.Recovering;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.Fault;
 import io.millrace.cluster.combined.client.Clients;
 import io.millrace.cluster.combined.client.Readers;
 import io.millrace.cluster.combined.client.Workload;
+import io.millrace.cluster.combined.model.Event;
+import io.millrace.cluster.combined.model.Event.Appended;
 import io.millrace.cluster.combined.model.Event.Note;
+import io.millrace.cluster.combined.model.Event.Recovering;
 import io.millrace.cluster.combined.model.Event.Replayed;
 import io.millrace.cluster.combined.model.Event.SwitchKind;
 import io.millrace.cluster.combined.model.Event.Switched;

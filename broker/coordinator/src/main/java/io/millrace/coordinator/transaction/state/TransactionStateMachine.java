@@ -1,14 +1,12 @@
 package io.millrace.coordinator.transaction.state;
 
-import io.millrace.coordinator.runtime.CoordinatorClient;
-import io.millrace.protocol.TopicName;
-import io.millrace.controller.metadata.TopicMetadata;
 import static io.millrace.coordinator.transaction.state.Rejections.invalid;
 import static io.millrace.coordinator.transaction.state.Rejections.rejectEnded;
 import static io.millrace.coordinator.transaction.state.Rejections.rejectStaleWrite;
 import static io.millrace.coordinator.transaction.state.Rejections.rejected;
 
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
 import io.millrace.coordinator.format.StoredTransaction;
 import io.millrace.coordinator.format.StoredTransaction.Status;
@@ -16,6 +14,7 @@ import io.millrace.coordinator.format.StoredTransactionRecord;
 import io.millrace.coordinator.format.TransactionCommand;
 import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.coordinator.runtime.CoordinatorClient;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.Effect;
@@ -29,6 +28,7 @@ import io.millrace.node.error.ApiError;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.error.TransactionError;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.TransactionDescription;

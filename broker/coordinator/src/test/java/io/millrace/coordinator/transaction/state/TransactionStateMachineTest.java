@@ -1,12 +1,5 @@
 package io.millrace.coordinator.transaction.state;
 
-import org.junit.jupiter.params.provider.CsvSource;
-import java.util.TreeSet;
-import java.util.TreeMap;
-import java.util.OptionalInt;
-import java.util.UUID;
-import io.millrace.protocol.TopicName;
-import io.millrace.controller.metadata.TopicMetadata;
 import static io.millrace.coordinator.transaction.TransactionMessages.NO_SPARE;
 import static io.millrace.coordinator.transaction.TransactionMessages.addCommand;
 import static io.millrace.coordinator.transaction.TransactionMessages.barrierRecord;
@@ -26,6 +19,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
 import io.millrace.coordinator.format.StoredTransactionRecord;
 import io.millrace.coordinator.format.TransactionCommand;
@@ -44,6 +38,7 @@ import io.millrace.node.error.RequestError;
 import io.millrace.node.error.TransactionError;
 import io.millrace.node.error.TransactionError.TransactionAborted.Cause;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.protocol.v1.TransactionDescription;
 import io.millrace.protocol.v1.TransactionState;
@@ -53,10 +48,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.UUID;
 import java.util.function.LongFunction;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the state machine, and then replays the log of each test with interrupted checkpoints. */
@@ -527,12 +527,21 @@ class TransactionStateMachineTest {
     @CsvSource({"5, 0, true", "5, 1, false", "8, 0, true"})
     void recoveryAbortsATransactionWithRecordsOrOffsetsInItsPartition(long topicId, int partition, boolean aborts) {
         var groups = new TopicMetadata(TopicName.GROUPS, 8, new UUID(0, 8), 1, List.of(List.of(1)));
-        var metadata = new ClusterMetadata(Optional.of("c"), 1, OptionalInt.of(1), new TreeMap<>(), new TreeSet<>(), new TreeMap<>(Map.of(groups.name(), groups)), 9);
+        var metadata = new ClusterMetadata(
+                Optional.of("c"),
+                1,
+                OptionalInt.of(1),
+                new TreeMap<>(),
+                new TreeSet<>(),
+                new TreeMap<>(Map.of(groups.name(), groups)),
+                9);
         apply(machine.metadataChanged(metadata, now));
         open();
         add(0, G);
         var command = TransactionCommand.newBuilder();
-        command.getCheckParticipationsBuilder().setRecovering(Participants.ofPartition(new PartitionKey(topicId, partition)).toMessage());
+        command.getCheckParticipationsBuilder()
+                .setRecovering(Participants.ofPartition(new PartitionKey(topicId, partition))
+                        .toMessage());
 
         send(command.build());
 

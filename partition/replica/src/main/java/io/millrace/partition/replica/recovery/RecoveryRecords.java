@@ -20,9 +20,11 @@ public final class RecoveryRecords {
                 recovery.generation(),
                 recovery.term(),
                 recovery.source()
+                        .map(source -> new LogPosition(source.lastIndex(), source.lastTerm()))
+                        .orElse(LogPosition.ZERO),
+                recovery.source()
                         .filter(source -> source.brokerId() == brokerId)
-                        .map(source -> new GroupRecovery.Takeover(
-                                new LogPosition(source.lastIndex(), source.lastTerm()), batches(recovery, source))));
+                        .map(source -> new GroupRecovery.Takeover(batches(recovery, source))));
     }
 
     private static List<Payload> batches(PartitionRecovery recovery, PartitionRecovery.Source source) {

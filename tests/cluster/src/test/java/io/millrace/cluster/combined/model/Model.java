@@ -1,12 +1,12 @@
 package io.millrace.cluster.combined.model;
 
-import io.millrace.cluster.combined.model.Event.Recovering;
 import io.millrace.cluster.combined.model.Event.Failure;
 import io.millrace.cluster.combined.model.Event.Finished;
 import io.millrace.cluster.combined.model.Event.InvalidWrite;
 import io.millrace.cluster.combined.model.Event.Lag;
 import io.millrace.cluster.combined.model.Event.QueueCreated;
 import io.millrace.cluster.combined.model.Event.Read;
+import io.millrace.cluster.combined.model.Event.Recovering;
 import io.millrace.cluster.combined.model.Event.Required;
 import io.millrace.cluster.combined.model.Event.Stored;
 import io.millrace.cluster.combined.model.Event.Switched;
@@ -51,8 +51,14 @@ public final class Model {
 
     /** What clients see after an online recovery is judged with the next epoch, which knows what may be lost. */
     private static List<Timed<Event>> withoutRunningRecovery(List<Timed<Event>> history) {
-        long end = new View(history).current(Recovering.class).stream().mapToLong(Timed::at).findFirst().orElse(Long.MAX_VALUE);
-        return history.stream().filter(timed -> timed.at() <= end || timed.event() instanceof Failure).toList();
+        long end = new View(history)
+                .current(Recovering.class).stream()
+                        .mapToLong(Timed::at)
+                        .findFirst()
+                        .orElse(Long.MAX_VALUE);
+        return history.stream()
+                .filter(timed -> timed.at() <= end || timed.event() instanceof Failure)
+                .toList();
     }
 
     public static List<Violation> checkLastEpoch(List<Timed<Event>> history) {

@@ -1,6 +1,5 @@
 package io.millrace.cluster.combined.model;
 
-import io.millrace.cluster.combined.model.Event.Recovering;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.cluster.combined.model.Event.Action;
@@ -26,6 +25,7 @@ import io.millrace.cluster.combined.model.Event.Origin;
 import io.millrace.cluster.combined.model.Event.QueueCreated;
 import io.millrace.cluster.combined.model.Event.QueueScanned;
 import io.millrace.cluster.combined.model.Event.Read;
+import io.millrace.cluster.combined.model.Event.Recovering;
 import io.millrace.cluster.combined.model.Event.Replayed;
 import io.millrace.cluster.combined.model.Event.Required;
 import io.millrace.cluster.combined.model.Event.Scanned;

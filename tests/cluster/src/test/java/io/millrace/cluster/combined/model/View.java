@@ -1,11 +1,11 @@
 package io.millrace.cluster.combined.model;
 
-import io.millrace.cluster.combined.model.Event.Decided;
-import io.millrace.cluster.combined.model.Event.Recovering;
 import io.millrace.cluster.combined.model.Event.Appended;
 import io.millrace.cluster.combined.model.Event.Calm;
 import io.millrace.cluster.combined.model.Event.Committed;
+import io.millrace.cluster.combined.model.Event.Decided;
 import io.millrace.cluster.combined.model.Event.Read;
+import io.millrace.cluster.combined.model.Event.Recovering;
 import io.millrace.cluster.combined.model.Event.Settled;
 import io.millrace.cluster.combined.model.Event.SwitchKind;
 import io.millrace.cluster.combined.model.Event.Switched;
@@ -39,7 +39,7 @@ final class View {
     View(List<Timed<Event>> events) {
         all = events;
         switches = History.select(events, Switched.class);
- recoveries = History.select(events, Recovering.class);
+        recoveries = History.select(events, Recovering.class);
         surviving = events.stream().filter(this::hasSurvived).toList();
         startedAt = switches.isEmpty() ? 0 : switches.get(switches.size() - 1).at();
         endedAt = events.get(events.size() - 1).at();
@@ -83,7 +83,10 @@ final class View {
 
     private boolean hasSurvived(Timed<Event> timed) {
 
-        return undoneBy(timed.at()).filter(kind -> kind != SwitchKind.PROMOTE).filter(kind -> kind != SwitchKind.RECOVER_PARTITIONS || !isAcknowledgedAfterRecovery(timed)).isEmpty()
+        return undoneBy(timed.at())
+                        .filter(kind -> kind != SwitchKind.PROMOTE)
+                        .filter(kind -> kind != SwitchKind.RECOVER_PARTITIONS || !isAcknowledgedAfterRecovery(timed))
+                        .isEmpty()
                 && positionOf(timed.event())
                         .filter(position -> isRecreatedAfter(position.topic(), timed.at()))
                         .isEmpty();
