@@ -96,12 +96,13 @@ public final class ConfChangePlanner {
         }
         return Optional.ofNullable(targetLearners)
                 .flatMap(learners -> nextLearnerChange(membership, learners))
-                .or(() -> nextReassignmentStep(membership, nowMillis)
+                .or(() -> nextReassignmentStep(membership, leaderCorrupt, nowMillis)
                         .filter(ReassignmentPlanner.Change.class::isInstance)
                         .map(step -> ((ReassignmentPlanner.Change) step).change()));
     }
 
-    private Optional<ReassignmentPlanner.Step> nextReassignmentStep(Membership membership, long nowMillis) {
+    private Optional<ReassignmentPlanner.Step> nextReassignmentStep(
+            Membership membership, boolean leaderCorrupt, long nowMillis) {
         return target.isEmpty()
                 ? Optional.empty()
                 : ReassignmentPlanner.next(
@@ -112,9 +113,11 @@ public final class ConfChangePlanner {
                             }
 
                             @Override
-                            public boolean isUnresponsive(NodeId node) {
+                            public boolean isStalled(NodeId node) {
                                 Progress progress = peers.get(node);
-                                return progress == null
+                                // A learner can stop at the damage, while the next one may already have those entries.
+                                return leaderCorrupt
+                                        || progress == null
                                         || !progress.wasActiveSince(nowMillis - settings.electionTimeoutMillisMax());
                             }
                         });
@@ -192,7 +195,7 @@ public final class ConfChangePlanner {
      * empty.
      */
     Optional<NavigableSet<NodeId>> transferTargets(Membership membership, long nowMillis) {
-        return nextReassignmentStep(membership, nowMillis)
+        return nextReassignmentStep(membership, false, nowMillis)
                 .filter(ReassignmentPlanner.TransferLeadership.class::isInstance)
                 .map(step -> target);
     }

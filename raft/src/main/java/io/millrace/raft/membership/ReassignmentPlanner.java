@@ -42,8 +42,8 @@ public final class ReassignmentPlanner {
         /** Returns whether the member has caught up with the log. */
         boolean hasCaughtUp(NodeId node);
 
-        /** Returns whether the member has not responded recently. */
-        boolean isUnresponsive(NodeId node);
+        /** Returns whether the member has not responded recently, or may need entries that the leader cannot read. */
+        boolean isStalled(NodeId node);
     }
 
     private final Membership current;
@@ -131,11 +131,11 @@ public final class ReassignmentPlanner {
     }
 
     /**
-     * Returns the next learner to add. Only one learner catches up at a time, but an unresponsive one does not block
+     * Returns the next learner to add. Only one learner catches up at a time, but a stalled one does not block
      * others.
      */
     private Optional<MembershipChange> addition() {
-        boolean isBusy = current.learners().stream().anyMatch(node -> !peers.isUnresponsive(node));
+        boolean isBusy = current.learners().stream().anyMatch(node -> !peers.isStalled(node));
         return isBusy || exceedsTargetSize()
                 ? Optional.empty()
                 : target.stream()

@@ -131,7 +131,7 @@ public final class ReassigningGroup {
             }
 
             @Override
-            public boolean isUnresponsive(NodeId node) {
+            public boolean isStalled(NodeId node) {
                 return !reachable.contains(node);
             }
         };

@@ -214,7 +214,7 @@ class ReassignmentPlannerTest {
         }
 
         @Override
-        public boolean isUnresponsive(NodeId node) {
+        public boolean isStalled(NodeId node) {
             return unavailable.contains(node);
         }
     }
