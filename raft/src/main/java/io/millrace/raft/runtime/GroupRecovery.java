@@ -34,7 +34,7 @@ public record GroupRecovery(int generation, long term, LogPosition sourceEnd, Op
      */
     public record Takeover(List<Payload> records) {}
 
-    /** Returns whether a log with this last entry is certainly a prefix of the source's log (Raft Takeover(LogPosition last, List<Payload> records) {}5.3). */
+    /** Returns whether a log with this last entry is certainly a prefix of the source's log (Raft §5.3). */
     boolean isPrefixOfSource(LogPosition last) {
         return last.index() == 0 || (last.term() == sourceEnd.term() && last.index() <= sourceEnd.index());
     }

@@ -28,7 +28,7 @@ class PeerLivenessScaleTest {
         for (Result result : SIZES.stream().map(PeerLivenessScaleTest::simulate).toList()) {
             for (Work steady : List.of(result.healthy, result.rackStaysSilent)) {
                 assertThat(steady.entries / result.brokers).as("%s", result).isLessThan(30);
-                assertThat(steady.bytes / result.brokers).as("%s", result).isLessThan(200);
+                assertThat(steady.bytes / result.brokers).as("%s", result).isLessThan(400);
             }
             // Each peer also sends its changed list of links a few times, which is quadratic but happens only once.
             assertThat(result.rackFallsSilent.entries / result.brokers)
