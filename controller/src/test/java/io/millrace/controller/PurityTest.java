@@ -1,6 +1,7 @@
 package io.millrace.controller;
 
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.belongToAnyOf;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
@@ -14,6 +15,7 @@ import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.reassignment.AutoReassignments;
 import io.millrace.controller.reassignment.ReassignmentDecisions;
+import io.millrace.partition.replica.api.PartitionRecovery;
 
 /** Architecture rules. Decision logic uses no actors, threads, clocks or I/O, so that it is deterministic. */
 @AnalyzeClasses(packages = "io.millrace.controller", importOptions = ImportOption.DoNotIncludeTests.class)
@@ -29,24 +31,24 @@ class PurityTest {
             .that()
             .resideInAnyPackage("io.millrace.controller.metadata..", "io.millrace.controller.setting..")
             .should()
-            .onlyDependOnClassesThat()
-            .resideInAnyPackage(
-                    "io.millrace.controller.metadata..",
-                    "io.millrace.controller.setting..",
-                    "io.millrace.protocol",
-                    "io.millrace.protocol.record", // compression types
-                    "io.millrace.protocol.security",
-                    "io.millrace.protocol.standby",
-                    // Without subpackages, which excludes java.util.concurrent.
-                    "java.lang",
-                    "java.util",
-                    "java.util.function",
-                    "java.util.regex",
-                    "java.util.stream",
-                    "org.pcollections",
-                    "com.fasterxml.jackson.annotation", // the type names of security changes
-                    "org.jspecify..",
-                    "com.google.errorprone.annotations..");
+            .onlyDependOnClassesThat(belongToAnyOf(PartitionRecovery.class) // a plain value that replicas read too
+                    .or(resideInAnyPackage(
+                            "io.millrace.controller.metadata..",
+                            "io.millrace.controller.setting..",
+                            "io.millrace.protocol",
+                            "io.millrace.protocol.record", // compression types
+                            "io.millrace.protocol.security",
+                            "io.millrace.protocol.standby",
+                            // Without subpackages, which excludes java.util.concurrent.
+                            "java.lang",
+                            "java.util",
+                            "java.util.function",
+                            "java.util.regex",
+                            "java.util.stream",
+                            "org.pcollections",
+                            "com.fasterxml.jackson.annotation", // the type names of security changes
+                            "org.jspecify..",
+                            "com.google.errorprone.annotations..")));
 
     @ArchTest
     static final ArchRule BALANCE_DEPENDS_ONLY_ON_METADATA = classes()

@@ -357,7 +357,7 @@ public final class ReplicaGroup implements AutoCloseable {
         List<LeaderObserved> found = new ArrayList<>();
         observer.fishForMessage(TIMEOUT, seen -> {
             // A leader repeats its announcement when its in-sync replicas change.
-            if (seen.leaderRef().isPresent()
+            if (seen.leaderRef().filter(this::isRunning).isPresent()
                     && announced.add(List.of(seen.leaderRef(), seen.term()))
                     && seen.term() > afterTerm) {
                 found.add(seen);
@@ -366,6 +366,12 @@ public final class ReplicaGroup implements AutoCloseable {
             return akka.actor.testkit.typed.javadsl.FishingOutcomes.continueAndIgnore();
         });
         return found.get(0);
+    }
+
+    /** While a test stops the replicas one by one, the remaining ones can elect a leader that then stops too. */
+    private boolean isRunning(ActorRef<?> replica) {
+        return running.values().stream()
+                .anyMatch(host -> host.path().equals(replica.path().parent()));
     }
 
     public PartitionReply produce(ActorRef<? super PartitionCommand> to, String... values) {
