@@ -323,6 +323,7 @@ class CliWithBrokersTest {
                 "cluster",
                 "cluster status",
                 "cluster features",
+                "cluster recover --partition json",
                 "cluster stalled-writes",
                 "standby status",
                 "cluster voters list",
