@@ -43,6 +43,7 @@ public final class Fixtures {
             case "docs/guides/eventbus.md" -> EventBusPage.class;
             case "docs/guides/java-client.md" -> JavaClientPage.class;
             case "docs/guides/queues.md" -> QueuesPage.class;
+            case "docs/guides/recovery.md" -> RecoveryPage.class;
             case "docs/guides/scheduling.md" -> SchedulingPage.class;
             case "docs/guides/stream-processing.md" -> StreamProcessingPage.class;
             case "docs/guides/tracing.md" -> TracingPage.class;
@@ -61,6 +62,18 @@ public final class Fixtures {
         @Override
         List<Expectation> expectations() {
             return List.of(new Returns("greeters", prints("en: hello")));
+        }
+    }
+
+    public abstract static class RecoveryPage extends Fixture {
+        @Override
+        void setUp() {
+            createTopic("orders", "tea");
+        }
+
+        @Override
+        List<Expectation> expectations() {
+            return List.of(new Returns("recoverPartitions", prints("orders-0: KEEP")));
         }
     }
 
