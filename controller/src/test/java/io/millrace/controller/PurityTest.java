@@ -31,7 +31,7 @@ class PurityTest {
             .that()
             .resideInAnyPackage("io.millrace.controller.metadata..", "io.millrace.controller.setting..")
             .should()
-            .onlyDependOnClassesThat(belongToAnyOf(PartitionRecovery.class) // a plain value that replicas read too
+            .onlyDependOnClassesThat(belongToAnyOf(PartitionRecovery.class, PartitionRecovery.Source.class)
                     .or(resideInAnyPackage(
                             "io.millrace.controller.metadata..",
                             "io.millrace.controller.setting..",

@@ -41,6 +41,7 @@ import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Function;
@@ -425,13 +426,14 @@ public final class TransactionStateMachine
 
     /** A transaction that is open during the recovery of one of its partitions would commit without its records there. */
     private void abortTransactionsIn(Participants recovering) {
-        if (recovering.partitions().isEmpty()) {
+        Set<PartitionKey> partitions = recovering.partitions();
+        if (partitions.isEmpty()) {
             return;
         }
         new TreeMap<>(table.all()).forEach((id, state) -> {
             if (state.isOpen()
                     && !state.stored().getDamaged()
-                    && logsOf(state.participants()).anyMatch(recovering.partitions()::contains)) {
+                    && logsOf(state.participants()).anyMatch(partitions::contains)) {
                 store(id, decide(state, Outcome.ABORTED_BY_OPERATOR, true));
             }
         });
