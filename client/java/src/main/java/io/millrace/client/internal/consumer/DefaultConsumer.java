@@ -353,6 +353,7 @@ public final class DefaultConsumer implements Consumer {
 
     private void acquirePollLock() {
         if (!pollLock.tryLock()) {
+            checkOpen(); // The other thread may be closing the consumer.
             throw new IllegalStateException("Another thread is already polling this consumer");
         }
         if (firstPollNanos == null) {
