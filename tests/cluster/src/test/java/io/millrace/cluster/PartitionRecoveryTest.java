@@ -181,6 +181,35 @@ class PartitionRecoveryTest {
 
     @Test
     @Tag("full")
+    void secondSurvivorKeepsItsLogAndReplacesALostSource(@TempDir Path directory) throws Exception {
+        try (ProcessCluster cluster = new ProcessCluster(directory, 4, id -> SETTINGS);
+                MillraceClient client = cluster.client();
+                Producer producer = client.newProducer()) {
+            cluster.startAll();
+            admin(cluster, "topic create orders --assign 0=1,2,3,4");
+            String value = "x".repeat(50_000);
+            IntStream.range(0, 200).forEach(any -> producer.sendSync(record("orders", value)));
+            awaitCopy(cluster, client, "orders", 2);
+            awaitCopy(cluster, client, "orders", 3);
+            // The first learner is on broker 1. It does not catch up, so broker 3 does not get its turn.
+            admin(cluster, "broker config set --all reassignment.throttle=64KiB");
+            cluster.killAndWipe(4);
+            cluster.killAndWipe(1);
+            cluster.startAll(List.of(1, 4));
+            assertThat(cluster.recoverPartitions()).contains("orders:0 from broker 2");
+            Await.untilAsserted(() ->
+                    assertThat(admin(cluster, "consume orders --until-end")).hasLineCount(200));
+
+            cluster.killAndWipe(2);
+            cluster.startAll(List.of(2));
+
+            assertThat(cluster.recoverPartitions()).contains("orders:0 from broker 3: any records from offset 200 on");
+            assertThat(admin(cluster, "consume orders --until-end")).hasLineCount(200);
+        }
+    }
+
+    @Test
+    @Tag("full")
     void tieredPartitionWithoutAnyReplicaKeepsItsUploadedRecords(@TempDir Path directory) throws Exception {
         String store = "millrace.remote-storage.url = \""
                 + Files.createDirectory(directory.resolve("store")).toUri() + "\"\n";

@@ -335,8 +335,9 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                 : Optional.empty();
     }
 
+    /** The targets of a reassignment count, because they become voters before the metadata lists them as replicas. */
     private static int otherReplicaCount(TopicMetadata topic, ReplicaId id) {
-        return (int) topic.replicas(id.partition()).stream()
+        return (int) topic.brokersWithReplica(id.partition()).stream()
                 .filter(broker -> broker != id.brokerId())
                 .count();
     }

@@ -20,7 +20,7 @@ import java.util.UUID;
  * @param bootstrapBrokers the brokers that the group was created on, the preferred leader first
  * @param isBootstrapMember whether this broker is one of them and still has the data directory it had then. If not, an
  *     empty directory means that the data was lost or that the replica is joining.
- * @param otherReplicas the number of other brokers that currently host the partition and can supply missing data
+ * @param otherReplicas the number of other brokers that host the partition, or that a reassignment is adding
  * @param flush the topic's flush policy
  * @param retention the topic's retention policy; {@link Retention#FOREVER} unless cleanup.policy includes delete
  * @param minInSync the number of in-sync voters, including the leader, below which the leader rejects writes
