@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -82,11 +83,10 @@ final class RecoverPartitionsCommand extends ClientCommand {
     @Override
     protected void run(MillraceClient client) {
         Admin admin = client.admin();
-        List<RecoveryPlan> plan = inBatches(admin, withoutLeader(admin), true, true);
-        List<TopicPartition> chosen = plan.stream()
-                .filter(RecoveryPlan::isRecovered)
-                .map(RecoveryPlan::partition)
-                .toList();
+        List<RecoveryPlan> plan =
+                inBatches(withoutLeader(admin), "planned", batch -> admin.planRecovery(batch, options(true)));
+        List<RecoveryPlan> chosen =
+                plan.stream().filter(RecoveryPlan::isRecovered).toList();
         long empty = count(plan, RecoveryPlan.Action.EMPTY);
         String code = codeOf(plan);
         if (confirmation == null || chosen.isEmpty()) {
@@ -106,7 +106,8 @@ final class RecoverPartitionsCommand extends ClientCommand {
                     Text.count(empty, "partition has", "partitions have") + " no usable log and would become"
                             + " empty; accept that with --allow-empty, or choose others with --partition");
         } else {
-            List<RecoveryPlan> results = new ArrayList<>(inBatches(admin, chosen, allowEmpty, false));
+            List<RecoveryPlan> results =
+                    inBatches(chosen, "recovered", batch -> admin.recoverPartitions(batch, options(allowEmpty)));
             plan.stream().filter(it -> !it.isRecovered()).forEach(results::add);
             long recovered = results.stream().filter(RecoveryPlan::isRecovered).count();
             print(
@@ -140,18 +141,20 @@ final class RecoverPartitionsCommand extends ClientCommand {
         return partitions;
     }
 
-    private List<RecoveryPlan> inBatches(Admin admin, List<TopicPartition> partitions, boolean empty, boolean dryRun) {
+    private RecoveryPlan.Options options(boolean mayBeEmpty) {
+        return new RecoveryPlan.Options(force, mayBeEmpty, offsetGap);
+    }
+
+    /** @param verb describes the finished partitions in the progress lines */
+    private <T> List<RecoveryPlan> inBatches(
+            List<T> partitions, String verb, Function<List<T>, List<RecoveryPlan>> request) {
         List<RecoveryPlan> results = new ArrayList<>();
         for (int from = 0; from < partitions.size(); from += PARTITIONS_PER_REQUEST) {
             if (from > 0) {
-                console.err()
-                        .println((dryRun ? "planned " : "recovered ") + from + " of " + partitions.size()
-                                + " partitions");
+                console.err().println(verb + " " + from + " of " + partitions.size() + " partitions");
             }
-            results.addAll(admin.recoverPartitions(
-                    partitions.subList(from, Math.min(partitions.size(), from + PARTITIONS_PER_REQUEST)),
-                    new RecoveryPlan.Options(force, empty, offsetGap),
-                    dryRun));
+            results.addAll(request.apply(
+                    partitions.subList(from, Math.min(partitions.size(), from + PARTITIONS_PER_REQUEST))));
         }
         return results;
     }

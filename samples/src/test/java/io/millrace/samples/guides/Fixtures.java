@@ -73,7 +73,7 @@ public final class Fixtures {
 
         @Override
         List<Expectation> expectations() {
-            return List.of(new Returns("recoverPartitions", prints("orders-0: KEEP")));
+            return List.of(new Returns("planRecovery", prints("orders-0: KEEP")));
         }
     }
 

@@ -306,10 +306,14 @@ class DataFixtureTest {
             cluster.startBroker(1);
             var partitions = List.of(new TopicPartition("recovered", 0));
             var options = new RecoveryPlan.Options(false, true, GAP_END);
-            Await.until("the partition is recovered", () -> client.admin()
-                    .recoverPartitions(partitions, options, false)
-                    .get(0)
-                    .isRecovered());
+            Await.until(
+                    "the partition is recovered",
+                    () ->
+                            client
+                                    .admin()
+                                    .recoverPartitions(client.admin().planRecovery(partitions, options), options)
+                                    .stream()
+                                    .anyMatch(RecoveryPlan::isRecovered));
             producer.sendSync(record("recovered", "k", "kept"));
         }
     }

@@ -20,7 +20,7 @@ import io.millrace.requests.request.AccessControl;
 import io.millrace.requests.request.RequestContext;
 import io.millrace.requests.request.RequestTimeouts;
 import java.time.Duration;
-import java.util.List;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -93,7 +93,7 @@ public final class RecoveryApi {
     public CompletionStage<RecoverPartitionsResponse> recoverPartitions(
             RecoverPartitionsRequest request, RequestContext context) {
         access.require(context, Operation.ALTER, Resource.CLUSTER);
-        List<PartitionTarget> partitions = validate(request);
+        Map<PartitionTarget, Long> partitions = validate(request);
         var options = new RecoveryPlanner.Options(
                 request.getForce(),
                 request.getAllowEmpty(),
@@ -103,7 +103,10 @@ public final class RecoveryApi {
                 partitions,
                 request.getDryRun());
         Map<String, ?> details = Map.of(
-                "partitions", partitions.stream().map(PartitionTarget::toString).toList(),
+                "partitions",
+                        partitions.keySet().stream()
+                                .map(PartitionTarget::toString)
+                                .toList(),
                 "force", options.force(),
                 "allowEmpty", options.allowEmpty(),
                 "offsetGap", options.offsetGap());
@@ -112,7 +115,8 @@ public final class RecoveryApi {
                 : access.audited(context, Resource.CLUSTER, "recover-partitions", details, run);
     }
 
-    private List<PartitionTarget> validate(RecoverPartitionsRequest request) {
+    /** Returns the partitions in the order of the request, each with its {@code min_end_offset}. */
+    private Map<PartitionTarget, Long> validate(RecoverPartitionsRequest request) {
         FeatureRange.refusalOfRecovery(topics.metadata().featureLevel()).ifPresent(problem -> {
             throw new RequestError.InvalidRequest("partitions", problem).asException();
         });
@@ -129,14 +133,16 @@ public final class RecoveryApi {
                                     + RecoveryPlanner.OFFSET_GAP_MAX)
                     .asException();
         }
-        return request.getPartitionsList().stream()
-                .map(named -> topics.partition(topics.topic(named.getTopic()), named.getPartition()))
-                .distinct()
-                .toList();
+        Map<PartitionTarget, Long> partitions = new LinkedHashMap<>();
+        for (RecoverPartitionsRequest.Partition named : request.getPartitionsList()) {
+            PartitionTarget partition = topics.partition(topics.topic(named.getTopic()), named.getPartition());
+            partitions.merge(partition, named.getMinEndOffset(), Math::max);
+        }
+        return partitions;
     }
 
     private CompletionStage<RecoverPartitionsResponse> start(
-            RecoveryRun run, List<PartitionTarget> partitions, boolean dryRun) {
+            RecoveryRun run, Map<PartitionTarget, Long> partitions, boolean dryRun) {
         if (!runs.tryAcquire()) {
             throw new RequestError.Overloaded("this broker is running another recovery", 0).asException();
         }

@@ -22,12 +22,19 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.IntPredicate;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 
 /** The rules that decide whether a partition without a leader is recovered, and from which replica. Pure. */
 final class RecoveryPlanner {
     /** The largest gap. A partition without a log skips it, because nothing shows where its offsets had ended. */
     static final long OFFSET_GAP_MAX = 1_000_000_000_000L;
+
+    /**
+     * The further offsets to skip for each recovery of the metadata, which may have lost the record of an earlier gap.
+     * It covers one gap of the largest size with the records after it, or 2,000 gaps of the default size.
+     */
+    static final long METADATA_RECOVERY_GAP = 2 * OFFSET_GAP_MAX;
 
     /** Exceeds the distance between a survivor's last term and that of any other replica. */
     private static final long TERM_GAP = 1_000_000;
@@ -177,6 +184,25 @@ final class RecoveryPlanner {
                 .orElse(choice);
     }
 
+    /**
+     * Blocks a recovery that would keep fewer records than the plan that the operator has confirmed.
+     *
+     * @param uploadedEndOffset returns the end of the partition's records in the object store, or 0
+     */
+    static Choice requireEndOffset(Choice choice, long endOffsetMin, LongSupplier uploadedEndOffset) {
+        boolean losesMore = choice.recovers()
+                && choice.log().endOffset() < endOffsetMin
+                && uploadedEndOffset.getAsLong() < endOffsetMin;
+        return losesMore
+                ? blocked(
+                        choice.topic(),
+                        choice.partition(),
+                        "its surviving log now ends at offset " + choice.log().endOffset()
+                                + ", but the confirmed plan keeps the records before " + endOffsetMin
+                                + "; print the plan again")
+                : choice;
+    }
+
     private static Choice blocked(TopicMetadata topic, int partition, String reason) {
         return Choice.unchanged(topic, partition, RecoveryAction.RECOVERY_ACTION_BLOCKED, reason);
     }
@@ -220,6 +246,7 @@ final class RecoveryPlanner {
             // The surviving log may end before an earlier gap, after which clients have already seen offsets.
             nextOffset =
                     (choice.action() == RecoveryAction.RECOVERY_ACTION_EMPTY ? OFFSET_GAP_MAX : options.offsetGap())
+                            + metadataRecoveriesSince(Math.max(topic.id(), before.index())) * METADATA_RECOVERY_GAP
                             + topic.gapsOf(choice.partition()).ranges().stream()
                                     .mapToLong(OffsetGaps.Gap::until)
                                     .reduce(Math.max(nextOffset, before.nextOffset()), Math::max);
@@ -239,6 +266,10 @@ final class RecoveryPlanner {
                         before.generation() + 1, false, 0, term, nextOffset, uploadedEndOffset, Optional.of(source)),
                 targetOf(choice),
                 gap);
+    }
+
+    private long metadataRecoveriesSince(long metadataIndex) {
+        return metadata.recoveryCount() - metadataIndex / ClusterMetadata.INDEXES_PER_RECOVERY;
     }
 
     /**

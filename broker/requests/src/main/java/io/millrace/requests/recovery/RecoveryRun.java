@@ -71,10 +71,15 @@ final class RecoveryRun {
         this.deadlineNanos = System.nanoTime() + timeout.toNanos();
     }
 
-    /** Returns the plan or the result for each of the partitions, in their order. */
-    List<PartitionRecoveryPlan> run(List<PartitionTarget> partitions, boolean dryRun) {
+    /**
+     * Returns the plan or the result for each of the partitions, in their order.
+     *
+     * @param partitions has the offset up to which each partition must keep its records
+     */
+    List<PartitionRecoveryPlan> run(Map<PartitionTarget, Long> partitions, boolean dryRun) {
         readMetadata();
-        Map<PartitionKey, RecoveryPlanner.Choice> choices = choose(partitions, options, false);
+        Map<PartitionKey, RecoveryPlanner.Choice> choices = choose(List.copyOf(partitions.keySet()), options, false);
+        requireEndOffsets(choices, partitions);
         List<RecoveryPlanner.Choice> coordinators = recovering(choices).isEmpty() ? List.of() : surveyCoordinators();
         choices.replaceAll((key, choice) -> RecoveryPlanner.requireCoordinators(choice, coordinators));
         if (!dryRun && !recovering(choices).isEmpty()) {
@@ -83,6 +88,7 @@ final class RecoveryRun {
                     first.stream().map(RecoveryPlanner.Choice::generation).toList(), timeLeft()));
             readMetadata();
             choices.putAll(choose(first.stream().map(RecoveryRun::targetOf).toList(), options, true));
+            requireEndOffsets(choices, partitions);
         }
         Map<PartitionKey, MetadataCommand.RecoveredPartition> next =
                 nextGenerations(recovering(choices), coordinators, dryRun);
@@ -94,6 +100,12 @@ final class RecoveryRun {
         return choices.values().stream()
                 .map(choice -> RecoveryConversions.toMessage(choice, next.get(choice.key())))
                 .toList();
+    }
+
+    private void requireEndOffsets(
+            Map<PartitionKey, RecoveryPlanner.Choice> choices, Map<PartitionTarget, Long> endOffsets) {
+        choices.replaceAll((key, choice) -> RecoveryPlanner.requireEndOffset(
+                choice, endOffsets.getOrDefault(targetOf(choice), 0L), () -> uploadedEndOffset(choice)));
     }
 
     private void readMetadata() {

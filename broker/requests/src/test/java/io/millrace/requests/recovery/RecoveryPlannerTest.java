@@ -160,6 +160,34 @@ class RecoveryPlannerTest {
     }
 
     @Test
+    void offsetsSkipTheGapsThatRecoveredMetadataMayHaveLost() {
+        RecoveryPlanner.Choice choice = choose(ORDERS, DEFAULTS, log(1, 5), Survivor.WITHOUT_LOG, Survivor.WITHOUT_LOG);
+        long lostNextOffset = RecoveryPlanner.OFFSET_GAP_MAX;
+        for (int recoveries = 1; recoveries <= 2; recoveries++) {
+            metadata = metadata.recovered("c", 1, Set.of(1), recoveries * ClusterMetadata.INDEXES_PER_RECOVERY);
+
+            long nextOffset = next(choice, 0).recovery().nextOffset();
+
+            assertThat(nextOffset).isGreaterThan(lostNextOffset + GAP);
+            lostNextOffset = nextOffset;
+        }
+
+        var later = new TopicMetadata("later", metadata.appliedIndex() + 1, new UUID(0, 6), 2, List.of(List.of(1, 2)));
+        RecoveryPlanner.Choice ofLaterTopic = choose(later, DEFAULTS, log(1, 5), Survivor.WITHOUT_LOG);
+        assertThat(next(ofLaterTopic, 0).recovery().nextOffset()).isEqualTo(50 + GAP);
+    }
+
+    @Test
+    void recoveryKeepsAtLeastTheRecordsOfTheConfirmedPlan() {
+        RecoveryPlanner.Choice choice = choose(ORDERS, DEFAULTS, log(1, 5), Survivor.WITHOUT_LOG, Survivor.WITHOUT_LOG);
+
+        assertThat(RecoveryPlanner.requireEndOffset(choice, 50, () -> 0)).isEqualTo(choice);
+        assertThat(RecoveryPlanner.requireEndOffset(choice, 80, () -> 80)).isEqualTo(choice);
+        assertThat(RecoveryPlanner.requireEndOffset(choice, 51, () -> 0).reason())
+                .contains("now ends at offset 50", "before 51");
+    }
+
+    @Test
     void transactionCoordinatorStartsEmptyInALaterTerm() {
         MetadataCommand.RecoveredPartition next =
                 next(choose(topic(TopicName.TRANSACTIONS, 1, 2), DEFAULTS, log(7, 5), Survivor.WITHOUT_LOG), 0);

@@ -97,6 +97,10 @@ class RecoveredTransactionsTest {
                     "both replicas have found their loss",
                     () -> admin.recoverPartitions(request.setDryRun(true).build()).getPartitionsList().stream()
                             .noneMatch(plan -> plan.getAction() == RecoveryAction.RECOVERY_ACTION_KEEP));
+            var stale = request.clone().setDryRun(false);
+            stale.getPartitionsBuilderList().forEach(partition -> partition.setMinEndOffset(1_000));
+            assertThat(admin.recoverPartitions(stale.build()).getPartitionsList())
+                    .allMatch(plan -> plan.getAction() == RecoveryAction.RECOVERY_ACTION_BLOCKED);
             assertThat(admin.recoverPartitions(request.setDryRun(false).build())
                             .getPartitions(0)
                             .getTransactionsList())

@@ -308,18 +308,27 @@ public interface Admin {
     void declareBrokerLost(int broker);
 
     /**
-     * Recovers partitions that have permanently lost the majority of their replicas. <b>Acknowledged records are lost</b>
-     * if no surviving replica has them. A partition that has a leader is never changed, so the call can be repeated
-     * after any error.
+     * Plans the recovery of partitions that have permanently lost the majority of their replicas. Changes nothing.
      *
-     * @param partitions up to 1,000. If you need several calls, pass the partitions of
-     *     {@code __transactions} last, because their recovery discards the proof of commits.
+     * @param partitions up to 1,000
      * @param options what the recovery may do
-     * @param dryRun whether to only return the plan
-     * @return the result for each partition
+     * @return the plan for each partition
      * @throws MillraceException UNKNOWN_TOPIC, UNKNOWN_PARTITION, INVALID_REQUEST, or a common error
      */
-    List<RecoveryPlan> recoverPartitions(List<TopicPartition> partitions, RecoveryPlan.Options options, boolean dryRun);
+    List<RecoveryPlan> planRecovery(List<TopicPartition> partitions, RecoveryPlan.Options options);
+
+    /**
+     * Applies plans from {@link #planRecovery}. <b>Acknowledged records are lost</b> if no surviving replica has them. A
+     * partition that would now keep fewer records than its plan says is blocked instead. A partition that has a leader
+     * is never changed, so the call can be repeated after any error.
+     *
+     * @param plans up to 1,000; those that keep or block their partition are ignored. If you need several calls, pass
+     *     the partitions of {@code __transactions} last, because their recovery discards the proof of commits.
+     * @param options what the recovery may do
+     * @return the result for each plan that was not ignored
+     * @throws MillraceException UNKNOWN_TOPIC, UNKNOWN_PARTITION, INVALID_REQUEST, or a common error
+     */
+    List<RecoveryPlan> recoverPartitions(List<RecoveryPlan> plans, RecoveryPlan.Options options);
 
     /**
      * Lists the voters of the metadata quorum.

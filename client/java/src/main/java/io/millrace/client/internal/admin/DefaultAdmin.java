@@ -330,15 +330,26 @@ public final class DefaultAdmin implements Admin {
     }
 
     @Override
-    public List<RecoveryPlan> recoverPartitions(
-            List<TopicPartition> partitions, RecoveryPlan.Options options, boolean dryRun) {
-        RecoverPartitionsRequest.Builder request = RecoverPartitionsRequest.newBuilder()
-                .setDryRun(dryRun)
-                .setForce(options.force())
-                .setAllowEmpty(options.allowEmpty())
-                .setOffsetGap(options.offsetGap());
+    public List<RecoveryPlan> planRecovery(List<TopicPartition> partitions, RecoveryPlan.Options options) {
+        RecoverPartitionsRequest.Builder request =
+                RecoverPartitionsRequest.newBuilder().setDryRun(true);
         partitions.forEach(
                 it -> request.addPartitionsBuilder().setTopic(it.topic()).setPartition(it.partition()));
+        return recover(request, options);
+    }
+
+    @Override
+    public List<RecoveryPlan> recoverPartitions(List<RecoveryPlan> plans, RecoveryPlan.Options options) {
+        RecoverPartitionsRequest.Builder request = RecoverPartitionsRequest.newBuilder();
+        plans.stream().filter(RecoveryPlan::isRecovered).forEach(plan -> request.addPartitionsBuilder()
+                .setTopic(plan.partition().topic())
+                .setPartition(plan.partition().partition())
+                .setMinEndOffset(plan.endOffset()));
+        return recover(request, options);
+    }
+
+    private List<RecoveryPlan> recover(RecoverPartitionsRequest.Builder request, RecoveryPlan.Options options) {
+        request.setForce(options.force()).setAllowEmpty(options.allowEmpty()).setOffsetGap(options.offsetGap());
         return change(AdminServiceGrpc.getRecoverPartitionsMethod(), request.build()).getPartitionsList().stream()
                 .map(DefaultAdmin::toPlan)
                 .toList();
