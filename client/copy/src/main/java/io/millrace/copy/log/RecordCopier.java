@@ -34,6 +34,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
@@ -175,6 +176,29 @@ public final class RecordCopier implements AutoCloseable {
                                             .toList() + ". The source has an open transaction, or is unavailable");
             Tasks.sleep(10);
             update(topics);
+        }
+    }
+
+    /**
+     * Reports a difference if a copy has records in an offset gap of its source. A recovery leaves such a gap in place of
+     * the records that it has lost, and the copy may have received them before.
+     */
+    public void compareGap(Partition partition, long from, long until) {
+        LogBounds bounds = target.backups().bounds(partition.name());
+        AtomicLong last = new AtomicLong(-1);
+        targetLogs.forEachRecord(
+                partition.name(),
+                Math.max(from, Math.max(bounds.start(), partition.log().getStart())),
+                Math.min(until, bounds.highWatermark()),
+                record -> last.set(record.offset()));
+        if (last.get() < 0) {
+            return;
+        }
+        // The source has such records itself if it was a copy with this difference, and has become the primary.
+        List<StoredRecord> original = new ArrayList<>();
+        source.forEachRecord(partition, last.get(), last.get() + 1, timeout, original::add);
+        if (original.isEmpty()) {
+            rules.onDifference(partition);
         }
     }
 

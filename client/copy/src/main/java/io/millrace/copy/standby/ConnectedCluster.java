@@ -191,17 +191,6 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
     }
 
     @Override
-    public Map<TopicPartition, OffsetGaps> gaps() {
-        Map<TopicPartition, OffsetGaps> gaps = new HashMap<>();
-        if (supportsCheckpoints()) {
-            new CheckpointClient(client).readTopics().getTopicsList().forEach(topic -> StandbyConversions.fromProto(
-                            topic.getGapsList())
-                    .forEach((number, ranges) -> gaps.put(new TopicPartition(topic.getName(), number), ranges)));
-        }
-        return gaps;
-    }
-
-    @Override
     public void addGaps(long version, Map<TopicPartition, OffsetGaps.Gap> added) {
         if (added.isEmpty() || !supportsCheckpoints()) {
             return;

@@ -20,6 +20,7 @@ import io.millrace.protocol.standby.CopierReport;
 import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.protocol.v1.Checkpoint.Log;
 import io.millrace.protocol.v1.Checkpoint.Topic;
+import io.millrace.protocol.v1.OffsetGap;
 import io.millrace.protocol.v1.StateItem;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -194,6 +195,7 @@ final class StandbySession implements AutoCloseable {
         sourceIds = topics.sourceIds();
         dropCheckpointsThatNeedDeletedTopics();
         records.update(copied);
+        compareNewGaps(state);
         Checkpoint extended = primary.copyAhead(
                 checkpoint, state, copied.stream().map(Topic::getName).collect(Collectors.toSet()), problems);
         problems.addAll(extended.getUnavailableList());
@@ -209,6 +211,22 @@ final class StandbySession implements AutoCloseable {
                     new Pending(startedMillis, awaited, ScheduledMessages.onlyIn(state, checkpoint), new HashSet<>()));
         }
         return problems;
+    }
+
+    /** A gap is new until a complete checkpoint has stored it in the standby. */
+    private void compareNewGaps(Checkpoint state) {
+        Map<String, Topic> existing = Checkpoints.topicsOf(state);
+        for (Topic topic : copied) {
+            Topic copy = existing.get(topic.getName());
+            for (OffsetGap gap : topic.getGapsList()) {
+                boolean isNew = copy != null
+                        && gap.getPartition() < copy.getPartitionsCount()
+                        && !copy.getGapsList().contains(gap);
+                if (isNew) {
+                    records.compareGap(new Partition(topic, gap.getPartition()), gap.getFrom(), gap.getUntil());
+                }
+            }
+        }
     }
 
     private void dropCheckpointsThatNeedDeletedTopics() {

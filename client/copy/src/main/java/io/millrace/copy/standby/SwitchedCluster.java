@@ -43,9 +43,6 @@ interface SwitchedCluster {
     /** An empty value deletes its entry. */
     void writeCopierStore(long version, Map<String, String> changes);
 
-    /** Returns the offset gaps of the partitions that have any. */
-    Map<TopicPartition, OffsetGaps> gaps();
-
     /** Records that partitions end with these gaps, so that the gaps count as neither lag nor loss. */
     void addGaps(long version, Map<TopicPartition, OffsetGaps.Gap> gaps);
 

@@ -307,7 +307,6 @@ record Switchover(SwitchedCluster here, String process) {
         Map<String, Divergence> bySource = new HashMap<>();
         Lineage.divergences(primary.role().epoch() - 1, store).values().forEach(it -> bySource.put(it.sourceId(), it));
         Set<String> compacted = here.compactedTopics();
-        Map<TopicPartition, OffsetGaps> ownGaps = here.gaps();
         long gap = primary.role().offsetGap();
         String origin = Lineage.originOf(primary.role().withPeer(new Peer(primary.clusterId(), "")));
         var plan = new FailbackPlan(
@@ -326,8 +325,7 @@ record Switchover(SwitchedCluster here, String process) {
                 long end = ends.getOrDefault(partition, 0L);
                 long unique = Math.min(from, end);
                 boolean mayHaveLost = end < from || (gap > 0 && unflushed.contains(topic.name()));
-                boolean isCopied = divergence != null && remaining.contains(divergence.copyId());
-                if (!isCopied) {
+                if (divergence == null || !remaining.contains(divergence.copyId())) {
                     unique = mayHaveLost ? 0 : unique;
                 } else if (unique > 0 && (mayHaveLost || end > from)) {
                     // The clusters are known to differ in the discarded transactions, so the comparison ends before
@@ -342,10 +340,8 @@ record Switchover(SwitchedCluster here, String process) {
                 if (hasTail) {
                     plan.tails().add(new FailbackExport.Range(partition, unique, end, copy.discarded()));
                 }
-                boolean lacksRecords =
-                        isCopied && partition.partition() < common.size() && hasRecordIn(ownGaps.getOrDefault(partition, OffsetGaps.NONE), partition, other);
                 // The records of a compacted tail may have replaced common ones.
-                if (unique == from && end - from <= gap && !(isCompacted && hasTail) && !lacksRecords) {
+                if (unique == from && end - from <= gap && !(isCompacted && hasTail)) {
                     seals.add(new SealTarget(
                             partition,
                             end > from ? from : from + gap,
@@ -372,15 +368,6 @@ record Switchover(SwitchedCluster here, String process) {
             }
         }
         return plan;
-    }
-
-    /** A recovery leaves a gap in place of the records that it has lost, but the standby may have copied them before. */
-    private static boolean hasRecordIn(OffsetGaps gaps, TopicPartition partition, SwitchedCluster other) {
-        return gaps.ranges().stream().anyMatch(gap -> {
-            long from = Math.max(gap.from(), other.bounds(partition).start());
-            return from < gap.until()
-                    && other.firstRecord(partition, from, gap.until()).isPresent();
-        });
     }
 
     /**

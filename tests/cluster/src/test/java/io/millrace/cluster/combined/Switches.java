@@ -21,6 +21,7 @@ import io.millrace.cluster.combined.plan.Plan;
 import io.millrace.cluster.disk.WrongDisk;
 import io.millrace.protocol.standby.CopierReport;
 import io.millrace.testing.Await;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -29,10 +30,13 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
 
 /** The operations that start a new epoch. Each follows its guide, while the clients keep running for as long as possible. */
 final class Switches {
     private static final String TIMEOUT = "--timeout=" + Await.TIMEOUT.toSeconds() + "s";
+    private static final Pattern RECOPY = Pattern.compile("--recopy ([\\w.-]+)");
 
     private final Workload workload;
     private final Plan plan;
@@ -85,17 +89,40 @@ final class Switches {
         if (needsFailback) {
             failBack(standby);
         }
-        copier = Optional.of(standby.brokers.spawn(
-                Files.createTempFile(sites.directory, "copier-", ".log"),
-                "standby",
-                "start",
-                sites.primary().asSource(),
-                TIMEOUT));
+        startCopier(Set.of());
         if (needsFailback) {
             awaitCopied();
             new Readers(workload, standby.client()).scanAll("the scan of the standby", false);
             needsFailback = false;
         }
+    }
+
+    private void startCopier(Set<String> recopied) throws IOException {
+        List<String> command =
+                new ArrayList<>(List.of("standby", "start", sites.primary().asSource(), TIMEOUT));
+        recopied.forEach(topic -> command.add("--recopy=" + topic));
+        Path log = Files.createTempFile(sites.directory, "copier-", ".log");
+        copier = Optional.of(other.orElseThrow().brokers.spawn(log, command.toArray(String[]::new)));
+    }
+
+    /** Waits for the standby, and copies those topics again in which it reports records that a recovery has lost. */
+    private void recopyAfterRecovery() {
+        long since = history.now();
+        Set<String> recopied = new TreeSet<>();
+        Await.untilAsserted(() -> {
+            long askedAt = history.now();
+            CopierReport report = copierReport();
+            List<String> named = RECOPY.matcher(report.problems().toString())
+                    .results()
+                    .map(found -> found.group(1))
+                    .toList();
+            if (recopied.addAll(named)) {
+                stopCopier();
+                startCopier(recopied);
+                workload.exercised("a standby with lost records");
+            }
+            requireCaughtUp(since, askedAt, report);
+        });
     }
 
     private void failBack(Site old) {
@@ -134,20 +161,25 @@ final class Switches {
     private long awaitCopied() {
         long since = history.now();
         Site standby = other.orElseThrow();
-        Await.untilAsserted(() -> {
-            if (!copier.orElseThrow().isAlive()) {
-                throw new InterruptedException("the copier has exited; see its log in " + sites.directory);
-            }
-            long elapsedMillis = (history.now() - since) / 1_000;
-            CopierReport report = standby.client().standby().status().copier().orElseThrow();
-            long ageMillis = Math.max(report.stateAgeMillis(), report.lagMillis() + report.contactAgeMillis());
-            if (!report.caughtUp() || !report.problems().isEmpty() || ageMillis + 1_000 >= elapsedMillis) {
-                throw new AssertionError("the standby has not caught up: " + report);
-            }
-        });
+        Await.untilAsserted(() -> requireCaughtUp(since, history.now(), copierReport()));
         standby.run("standby status");
         Clients.writeToStandby(workload, standby.client());
         return since;
+    }
+
+    private CopierReport copierReport() throws InterruptedException {
+        if (!copier.orElseThrow().isAlive()) {
+            throw new InterruptedException("the copier has exited; see its log in " + sites.directory);
+        }
+        return other.orElseThrow().client().standby().status().copier().orElseThrow();
+    }
+
+    private static void requireCaughtUp(long since, long askedAt, CopierReport report) {
+        long elapsedMillis = (askedAt - since) / 1_000;
+        long ageMillis = Math.max(report.stateAgeMillis(), report.lagMillis() + report.contactAgeMillis());
+        if (!report.caughtUp() || !report.problems().isEmpty() || ageMillis + 1_000 >= elapsedMillis) {
+            throw new AssertionError("the standby has not caught up: " + report);
+        }
     }
 
     private Switched promote(Clients clients) throws Exception {
@@ -310,6 +342,9 @@ final class Switches {
         site.brokers.startAll(absent);
         site.awaitReplicated();
         clients.close();
+        if (copier.isPresent()) {
+            recopyAfterRecovery();
+        }
         return new Switched(SwitchKind.RECOVER_PARTITIONS, safeBefore, "");
     }
 

@@ -33,7 +33,6 @@ final class ModelCluster implements SwitchedCluster {
         final int createdAt;
         final NavigableMap<Long, Integer> stored = new TreeMap<>();
         Seal seal = Seal.NONE;
-        OffsetGaps gaps = OffsetGaps.NONE;
         long end;
 
         ModelTopic(UUID uuid, int createdAt) {
@@ -155,17 +154,6 @@ final class ModelCluster implements SwitchedCluster {
     @Override
     public void addGaps(long version, Map<TopicPartition, OffsetGaps.Gap> gaps) {
         call(version);
-        gaps.forEach((partition, gap) -> {
-            ModelTopic topic = topic(partition.topic());
-            topic.gaps = topic.gaps.endingWith(gap.from(), gap.until());
-        });
-    }
-
-    @Override
-    public Map<TopicPartition, OffsetGaps> gaps() {
-        Map<TopicPartition, OffsetGaps> gaps = new LinkedHashMap<>();
-        topics.forEach((name, topic) -> gaps.put(new TopicPartition(name, 0), topic.gaps));
-        return gaps;
     }
 
     @Override

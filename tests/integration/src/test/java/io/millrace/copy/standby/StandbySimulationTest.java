@@ -1,6 +1,5 @@
 package io.millrace.copy.standby;
 
-import io.millrace.protocol.OffsetGaps;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.copy.log.CopierStore;
@@ -85,30 +84,5 @@ class StandbySimulationTest {
         assertThat(tails).singleElement().matches(it -> it.from() > 0 && it.from() <= 10 && it.until() == end);
         assertThat(east.topics).as("the topic is copied again").isEmpty();
         assertThat(east.store).as("a shared super user is not its own").containsKey("user ops");
-    }
-
-    /** A recovery of the old primary keeps 10 records, and continues at offset 500. */
-    @ParameterizedTest
-    @ValueSource(ints = {10, 15})
-    void topicIsCopiedAgainIfTheStandbyHasRecordsThatARecoveryHasLost(int copiedBefore) {
-        var east = new ModelCluster("east", new Random(1), () -> {});
-        var west = new ModelCluster("west", new Random(2), () -> {});
-        var original = east.create("orders");
-        var failover = new Switchover(west, "failover");
-        west.changeRole(failover.checkStart(west.describe(), new ClusterRole.Peer("east", "east"), east.role()));
-        var copy = west.create("orders");
-        west.store.put(copy.uuid.toString(), "east/0 " + original.uuid.getMostSignificantBits());
-        IntStream.range(0, copiedBefore).forEach(value -> copy.stored.put(copy.end++, value));
-        IntStream.range(0, 10).forEach(value -> original.stored.put(original.end++, value));
-        original.gaps = OffsetGaps.NONE.endingWith(10, 500);
-        for (var topic : List.of(original, copy)) {
-            topic.stored.put(500L, 500);
-            topic.end = 501;
-        }
-        failover.becomePrimary(west.role(), 1_000, Switchover.Cut.KEEP_ALL);
-
-        new Switchover(east, "failback").failBack(west, plan -> {}, false);
-
-        assertThat(east.topics.containsKey("orders")).isEqualTo(copiedBefore == 10);
     }
 }
