@@ -44,8 +44,12 @@ public final class SettingsLoader {
     static final String ORIGIN_COMMAND_LINE = "-D";
     /** Variables with the Millrace prefix that belong to the launcher ({@code bin/millrace}) or the client. */
     private static final Pattern NOT_A_SETTING =
-            Pattern.compile("MILLRACE_(HOME|JAVA_OPTS|CLASSPATH|SKIP_BUILD|BOOTSTRAP|QUICKSTART_.*"
+            Pattern.compile("MILLRACE_(HOME|(BROKER_)?JAVA_OPTS|CLASSPATH|SKIP_BUILD|BOOTSTRAP|QUICKSTART_.*"
                     + "|TLS(_CA|_CERT|_KEY)?|SASL_PLAINTEXT|USER|(PASSWORD|TOKEN)(_FILE)?)");
+
+    /** The variables of a Kubernetes Service. The first group is the name of the Service. */
+    private static final Pattern SERVICE_LINK = Pattern.compile(
+            "(.+?)_(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT|PORT_[0-9]+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?)");
 
     /** Settings of earlier versions, with the action that the operator must take. */
     private static final Map<String, String> REMOVED = Map.of(
@@ -204,7 +208,8 @@ public final class SettingsLoader {
         for (Map.Entry<String, String> entry : new TreeMap<>(environment).entrySet()) {
             String variable = entry.getKey();
             if (!variable.startsWith(ENVIRONMENT_PREFIX)
-                    || NOT_A_SETTING.matcher(variable).matches()) {
+                    || NOT_A_SETTING.matcher(variable).matches()
+                    || isServiceLink(variable, environment)) {
                 continue;
             }
             String origin = ORIGIN_ENVIRONMENT + variable;
@@ -221,6 +226,18 @@ public final class SettingsLoader {
             }
         }
         return config;
+    }
+
+    /**
+     * Returns whether Kubernetes has set this variable, which it does for each Service in the namespace. The Service
+     * {@code millrace-client} even gives {@code MILLRACE_CLIENT_PORT} a value such as {@code tcp://10.96.0.7:9092}.
+     */
+    private static boolean isServiceLink(String variable, Map<String, String> environment) {
+        Matcher link = SERVICE_LINK.matcher(variable);
+        return link.matches()
+                && environment.containsKey(link.group(1) + "_SERVICE_HOST")
+                && (!link.group(2).equals("PORT")
+                        || environment.getOrDefault(variable, "").contains("://"));
     }
 
     private Config fromOverrides(Map<String, String> overrides) {

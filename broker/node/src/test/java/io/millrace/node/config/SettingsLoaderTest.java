@@ -1,6 +1,7 @@
 package io.millrace.node.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import com.typesafe.config.Config;
@@ -9,6 +10,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -32,6 +34,28 @@ class SettingsLoaderTest {
         assertThat(settings.messageBytesMax()).isEqualTo(1_048_588);
         assertThat(settings.cluster().seeds()).isEmpty();
         assertThat(settings.akka().getStringList("akka.cluster.roles")).containsExactly("broker-1");
+    }
+
+    @Test
+    void variablesOfKubernetesServicesAreNoSettings() {
+        Map<String, String> environment = new HashMap<>(Map.of("MILLRACE_HTTP_PORT", "8080"));
+        for (String service : List.of("MILLRACE", "MILLRACE_CLIENT", "MILLRACE_EXTERNAL_1", "MILLRACE_HTTP")) {
+            environment.put(service + "_SERVICE_HOST", "10.96.0.7");
+            environment.put(service + "_SERVICE_PORT", "19092");
+            environment.put(service + "_SERVICE_PORT_SCHEMA_REGISTRY", "19092");
+            environment.putIfAbsent(service + "_PORT", "tcp://10.96.0.7:19092");
+            environment.put(service + "_PORT_19092_TCP", "tcp://10.96.0.7:19092");
+            environment.put(service + "_PORT_19092_TCP_PROTO", "tcp");
+            environment.put(service + "_PORT_19092_TCP_PORT", "19092");
+            environment.put(service + "_PORT_19092_TCP_ADDR", "10.96.0.7");
+        }
+
+        BrokerSettings settings = SettingsLoader.load(Optional.empty(), environment, Map.of());
+
+        assertThat(settings.clientListener().address().port()).isEqualTo(9092);
+        assertThat(settings.http().address().port()).isEqualTo(8080);
+        assertThatThrownBy(() -> SettingsLoader.load(Optional.empty(), Map.of("MILLRACE_PORT", "9092"), Map.of()))
+                .hasMessageContaining("unknown environment variable MILLRACE_PORT");
     }
 
     @Test
