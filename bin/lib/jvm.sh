@@ -34,6 +34,19 @@ COMPILER_FLAGS=(-XX:FreqInlineSize=50 -XX:InlineSmallCode=500 -XX:MaxInlineLevel
 # takes a sixth of the CPU time with 1,000 busy partitions. With these options, it scans them once, in the next pause.
 JAVA_17_FLAGS=(-XX:-G1UseAdaptiveConcRefinement -XX:G1ConcRefinementGreenZone=1024)
 
+# Prints the option that selects this collector, unless the user has selected one. The JVM refuses to start with two.
+# The second argument has the user's options.
+default_collector() {
+  local pattern='-XX:\+Use(Serial|Parallel|G1|Z|Shenandoah|Epsilon)GC'
+  [[ "$2 ${JAVA_TOOL_OPTIONS:-} ${JDK_JAVA_OPTIONS:-} ${_JAVA_OPTIONS:-}" =~ $pattern ]] || echo "-XX:+Use$1GC"
+}
+
+# Prints the user's options for a broker. The CLI does not get those in MILLRACE_BROKER_JAVA_OPTS, so that it can run in
+# a broker's container without taking the same heap or the same JMX port.
+broker_java_options() {
+  echo "${MILLRACE_JAVA_OPTS:-} ${MILLRACE_BROKER_JAVA_OPTS:-}"
+}
+
 is_java_17() {
   local home=${JAVA_HOME:-$(readlink -f "$(command -v java)" 2>/dev/null || true)}
   grep -qs '^JAVA_VERSION="17[."]' "${home%/bin/java}/release"
@@ -49,7 +62,7 @@ has_huge_pages() {
 scaled_heap_mib() {
   local option report='' probe=(-XX:+UseG1GC -Xms8m -Xlog:gc+init) cores mib=0
   cores=$(getconf _NPROCESSORS_ONLN 2>/dev/null) || cores=
-  for option in ${MILLRACE_JAVA_OPTS:-}; do
+  for option in $(broker_java_options); do
     case "$option" in -XX:ActiveProcessorCount=* | -XX:MaxRAM=*) probe+=("$option") && cores= ;; esac
   done
   if [[ $cores != [12] ]]; then
@@ -69,6 +82,9 @@ scaled_heap_mib() {
 # for a fixed heap that is larger on a large machine. The last needs JAVA.
 server_flags() {
   SERVER_FLAGS=("${COMMON_FLAGS[@]}" -XX:+ExitOnOutOfMemoryError "${HEAP_FLAGS[@]}" "${COMPILER_FLAGS[@]}")
+  # With less than 2 GiB or one core, the JVM would choose the serial collector.
+  # shellcheck disable=SC2207 # It prints one word or none.
+  SERVER_FLAGS+=($(default_collector G1 "$(broker_java_options)"))
   if is_java_17; then SERVER_FLAGS+=("${JAVA_17_FLAGS[@]}"); fi
   if [ "$1" = scaled ]; then SERVER_FLAGS+=("-XX:ErgoHeapSizeLimit=$(scaled_heap_mib)m"); fi
   if [ "$1" = elastic ]; then

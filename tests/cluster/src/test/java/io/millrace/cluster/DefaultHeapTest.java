@@ -3,13 +3,15 @@ package io.millrace.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.testing.Checkout;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The heap that a real JVM chooses with the options of {@code bin/lib/jvm.sh}. */
+/** The heap and the collector that a real JVM chooses with the options of {@code bin/lib/jvm.sh}. */
 @Tag("slow")
 class DefaultHeapTest {
     @ParameterizedTest
@@ -26,11 +28,25 @@ class DefaultHeapTest {
     })
     void heapGrowsWithTheCoresUpToAQuarterOfTheMemory(String kind, int cores, String memory, long heapMib)
             throws Exception {
+        assertThat(flagsOf(kind, "-XX:ActiveProcessorCount=" + cores + " -XX:MaxRAM=" + memory))
+                .filteredOn(line -> line.contains(" MaxHeapSize "))
+                .singleElement()
+                .asString()
+                .contains("= " + (heapMib << 20) + " ");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"-XX:ActiveProcessorCount=1 -XX:MaxRAM=1g, UseG1GC", "-XX:+UseParallelGC, UseParallelGC"})
+    void collectorIsG1UnlessTheUserSelectsAnother(String options, String collector) throws Exception {
+        assertThat(flagsOf("scaled", options)).anyMatch(line -> line.matches(".* " + collector + " += true .*"));
+    }
+
+    private static List<String> flagsOf(String kind, String options) throws IOException {
         String script =
                 """
                 . bin/lib/jvm.sh
                 server_flags "$0"
-                "$JAVA" "${SERVER_FLAGS[@]}" $MILLRACE_JAVA_OPTS -XX:InitialRAMPercentage=0 \
+                "$JAVA" "${SERVER_FLAGS[@]}" $(broker_java_options) -XX:InitialRAMPercentage=0 \
                   -XX:+PrintFlagsFinal -version
                 """;
         ProcessBuilder builder = new ProcessBuilder("bash", "-euc", script, kind)
@@ -40,14 +56,13 @@ class DefaultHeapTest {
                 .put(
                         "JAVA",
                         Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        builder.environment().put("MILLRACE_JAVA_OPTS", "-XX:ActiveProcessorCount=" + cores + " -XX:MaxRAM=" + memory);
+        builder.environment().remove("MILLRACE_JAVA_OPTS");
+        builder.environment().put("MILLRACE_BROKER_JAVA_OPTS", options);
 
         try (var output = builder.start().getInputStream()) {
-            assertThat(new String(output.readAllBytes(), StandardCharsets.UTF_8).lines())
-                    .filteredOn(line -> line.contains(" MaxHeapSize "))
-                    .singleElement()
-                    .asString()
-                    .contains("= " + (heapMib << 20) + " ");
+            return new String(output.readAllBytes(), StandardCharsets.UTF_8)
+                    .lines()
+                    .toList();
         }
     }
 }

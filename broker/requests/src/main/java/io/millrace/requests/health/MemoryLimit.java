@@ -28,6 +28,6 @@ public record MemoryLimit(long heapBytes, long totalBytes) {
                 ? Optional.empty()
                 : Optional.of("The broker may be killed for lack of memory: it needs " + ByteSize.format(heapBytes)
                         + " of heap and at least " + ByteSize.format(OFF_HEAP_BYTES) + " more, but the limit is "
-                        + ByteSize.format(totalBytes) + ". Raise the limit or lower -Xmx in MILLRACE_JAVA_OPTS");
+                        + ByteSize.format(totalBytes) + ". Raise the limit or lower -Xmx in MILLRACE_BROKER_JAVA_OPTS");
     }
 }
