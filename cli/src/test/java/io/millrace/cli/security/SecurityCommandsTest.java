@@ -69,6 +69,17 @@ class SecurityCommandsTest {
         assertThat(file("broker-3/security.conf")).hasSameTextualContentAs(file("broker-1/security.conf"));
     }
 
+    /** The Helm chart's secret has only the authority and the password. */
+    @Test
+    void brokerSettingsAreDerivedFromThePasswordIfThereIsNoTemplate() throws IOException {
+        run(0, "security init DIR --brokers 1");
+        Files.delete(file("security.conf.template"));
+
+        run(0, "security issue-broker DIR 2 --host b");
+
+        assertThat(file("broker-2/security.conf")).content().contains("name = \"admin\"", "SCRAM-SHA-512$");
+    }
+
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',

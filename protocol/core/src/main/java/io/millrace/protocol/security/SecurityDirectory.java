@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -108,13 +107,11 @@ public final class SecurityDirectory {
                 throw new FileAlreadyExistsException(file.toString());
             }
         }
-        String credentials = ScramCredential.createAll(adminPassword).stream()
-                .map(credential -> "        \"" + credential.encode() + "\"")
-                .collect(Collectors.joining("\n"));
+        String settings = settingsFor(adminName, adminPassword);
 
         Files.createDirectories(created.directory);
         SecurityFiles.writePrivate(created.adminPasswordFile(), adminPassword + "\n");
-        SecurityFiles.writePrivate(created.template(), SETTINGS.formatted(adminName, credentials));
+        SecurityFiles.writePrivate(created.template(), settings);
         created.authority.certifiedKey().write(created.caFile(), created.caKeyFile());
         for (Map.Entry<Integer, CertifiedKey> broker : brokers.entrySet()) {
             created.writeBroker(broker.getKey(), broker.getValue());
@@ -122,7 +119,17 @@ public final class SecurityDirectory {
         return created;
     }
 
-    /** Opens a directory that {@code init} created. */
+    private static String settingsFor(String adminName, String adminPassword) {
+        String credentials = ScramCredential.createAll(adminPassword).stream()
+                .map(credential -> "        \"" + credential.encode() + "\"")
+                .collect(Collectors.joining("\n"));
+        return SETTINGS.formatted(adminName, credentials);
+    }
+
+    /**
+     * Opens a directory that {@code init} created. Another tool can create one too: without the template, the first
+     * super user of a broker's settings is {@code admin}, with the password in {@code admin.password}.
+     */
     public static SecurityDirectory open(Path directory) throws IOException {
         return new SecurityDirectory(
                 directory, CertificateAuthority.load(directory.resolve(CA), directory.resolve(CA_KEY)));
@@ -187,14 +194,19 @@ public final class SecurityDirectory {
         return authority.issueBroker(id, hosts, now.minus(CertificateAuthority.CLOCK_SKEW), now.plus(validity));
     }
 
+    private String brokerSettings() throws IOException {
+        if (Files.exists(template())) {
+            return Files.readString(template());
+        } else if (Files.exists(adminPasswordFile())) {
+            return settingsFor("admin", Files.readString(adminPasswordFile()).replaceFirst("\\r?\\n\\z", ""));
+        }
+        throw new IOException(template() + " does not exist. Copy the security.conf of a broker to it.");
+    }
+
     private void writeBroker(int id, CertifiedKey issued) throws IOException {
         Path brokerDirectory = Files.createDirectories(brokerDirectory(id));
         if (Files.notExists(brokerConfig(id))) {
-            try {
-                SecurityFiles.writePrivate(brokerConfig(id), Files.readString(template()));
-            } catch (NoSuchFileException e) {
-                throw new IOException(template() + " does not exist. Copy the security.conf of a broker to it.", e);
-            }
+            SecurityFiles.writePrivate(brokerConfig(id), brokerSettings());
         }
         if (Files.notExists(brokerDirectory.resolve(CA))) {
             Pem.writeCertificates(brokerDirectory.resolve(CA), Pem.readCertificates(caFile()));
