@@ -1,5 +1,6 @@
 package io.millrace.requests;
 
+import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
 import io.millrace.coordinator.route.RouteCoordinatorClient;
@@ -32,6 +33,7 @@ import io.millrace.requests.admin.ClusterAdminApi;
 import io.millrace.requests.admin.ClusterApi;
 import io.millrace.requests.admin.RecordDeletion;
 import io.millrace.requests.admin.StalledWriteApi;
+import io.millrace.requests.admin.StopCheckApi;
 import io.millrace.requests.consume.ConsumeApi;
 import io.millrace.requests.fetch.FetchApi;
 import io.millrace.requests.fetch.LeaderReadApi;
@@ -104,6 +106,7 @@ public record Apis(
         TransactionApi transactions,
         AdminApi admin,
         ClusterAdminApi clusterAdmin,
+        StopCheckApi stopCheck,
         RecoveryApi recovery,
         StalledWriteApi stalledWrites,
         ClusterApi cluster,
@@ -152,6 +155,7 @@ public record Apis(
             InspectionService inspection,
             IntPredicate alive,
             IntPredicate suspected,
+            BrokerLiveness liveness,
             HealthService health,
             StatusExchange statuses,
             LogSurveyor surveyor,
@@ -337,6 +341,7 @@ public record Apis(
                         access, backend.topics(), backend.transactions(), backend.gateway(), leaders, timeouts),
                 admin,
                 clusterAdmin,
+                new StopCheckApi(access, backend.topics(), backend.leaders(), backend.liveness(), backend.suspected()),
                 new RecoveryApi(
                         access,
                         backend.topics(),

@@ -107,6 +107,7 @@ final class ApiWiring {
                 node.inspection,
                 node.liveness::isAlive,
                 node::isSuspected,
+                node.liveness,
                 health,
                 new StatusExchange(context, health, resources.metrics.requests(), lags, () -> node.metadata
                         .current()
@@ -172,6 +173,13 @@ final class ApiWiring {
                         broker.getValue().isWithdrawn() ? Problem.BROKER_WITHDRAWN : Problem.BROKER_STALLED,
                         "broker " + broker.getKey(),
                         broker.getValue().problem()))
+                .toList());
+        checks.add(() -> node.liveness.current().ids().stream()
+                .filter(node.liveness::isCatchingUp)
+                .map(broker -> new Finding(
+                        Problem.BROKER_CATCHING_UP,
+                        "broker " + broker,
+                        "some of its replicas have not caught up since its start"))
                 .toList());
         checks.add(() -> resources.auditOutput.stalledDestinations().stream()
                 .map(name -> new Finding(Problem.LOGGING_STALLED, "broker " + settings.brokerId(), name + " hangs"))

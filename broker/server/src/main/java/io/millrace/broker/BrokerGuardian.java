@@ -37,6 +37,7 @@ import io.millrace.raft.log.storage.OutOfSpace;
 import io.millrace.raft.log.table.DirectoryAge;
 import io.millrace.raft.runtime.StorageFailure;
 import io.millrace.requests.Apis;
+import io.millrace.requests.health.CatchUpMonitor;
 import io.millrace.requests.health.HealthService;
 import io.millrace.requests.health.Readiness;
 import java.time.Duration;
@@ -101,6 +102,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private final LeaderEvacuator evacuator;
     private boolean clusterFound;
     private boolean tieringStarted;
+    private boolean catchUpStarted;
 
     static Behavior<Command> create(ProcessResources resources) {
         return Behaviors.intercept(
@@ -296,6 +298,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
             } catch (StartupException e) {
                 return refuseToRun(String.valueOf(e.getMessage()));
             }
+            startCatchUpMonitor();
             ActorRef<Command> self = getContext().getSelf();
             node.startMembership(
                     () -> health.last().hasUnusableReplica(),
@@ -312,6 +315,20 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
             evacuator.evacuateIfDrainStarted(metadata);
         }
         return this;
+    }
+
+    private void startCatchUpMonitor() {
+        if (!catchUpStarted) {
+            catchUpStarted = true;
+            var sources = new CatchUpMonitor.Sources(
+                    settings.brokerId(),
+                    readiness,
+                    node.metadata,
+                    node.leaders,
+                    node.inspection,
+                    NodeWiring::monotonicMillis);
+            getContext().spawn(CatchUpMonitor.create(sources), "catch-up");
+        }
     }
 
     /**

@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
  */
 final class ChildWatcher extends BehaviorInterceptor<Command, Command> {
     /** The names of the children that stop when their work is done. The broker still exits if one of them fails. */
-    private static final Pattern MAY_STOP = Pattern.compile("cluster-formation|registrar-\\d+");
+    private static final Pattern MAY_STOP = Pattern.compile("cluster-formation|catch-up|registrar-\\d+");
 
     ChildWatcher() {
         super(Command.class);

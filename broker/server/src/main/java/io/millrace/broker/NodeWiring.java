@@ -249,6 +249,7 @@ final class NodeWiring {
                     settings.remoteStorage().url().isPresent(),
                     replicas.metadataReplica()::tell,
                     replicas.registry().whenShardRunning(),
+                    resources.readiness.whenCaughtUp().toCompletableFuture(),
                     controllerProxy,
                     controllerBehavior());
             context.spawn(

@@ -9,8 +9,6 @@ import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.BrokerListing;
-import io.millrace.client.admin.QuorumDescription;
-import io.millrace.client.admin.QuorumDescription.Role;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -30,7 +28,7 @@ import picocli.CommandLine.Spec;
         synopsisSubcommandLabel = "COMMAND",
         description = "Start, list, configure, drain and decommission brokers.")
 public final class BrokerCommands implements Callable<Integer> {
-    private static final String INTERRUPTED_MESSAGE = "interrupted; the reassignments continue in the background";
+    static final String INTERRUPTED_MESSAGE = "interrupted; the reassignments continue in the background";
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Spec
@@ -40,9 +38,10 @@ public final class BrokerCommands implements Callable<Integer> {
         return new CommandLine(new BrokerCommands())
                 .addSubcommand(new LauncherCommands.StartBroker())
                 .addSubcommand(new ListAll(console))
+                .addSubcommand(new CanStopCommand(console))
                 .addSubcommand(new Drain(console))
                 .addSubcommand(new Undrain(console))
-                .addSubcommand(new Decommission(console))
+                .addSubcommand(new DecommissionCommand(console))
                 .addSubcommand(new DeclareLost(console))
                 .addSubcommand(ConfigCommands.commandLine(console));
     }
@@ -113,7 +112,7 @@ public final class BrokerCommands implements Callable<Integer> {
     }
 
     /** Looks up a broker by id. */
-    private static Optional<BrokerListing> find(MillraceClient client, int broker) {
+    static Optional<BrokerListing> find(MillraceClient client, int broker) {
         return client.admin().listBrokers().stream()
                 .filter(listed -> listed.id() == broker)
                 .findFirst();
@@ -149,7 +148,7 @@ public final class BrokerCommands implements Callable<Integer> {
     }
 
     /** Waits until the broker hosts no replicas. Reports progress and anything that blocks the drain. */
-    private static void awaitEmpty(Console console, MillraceClient client, int broker) {
+    static void awaitEmpty(Console console, MillraceClient client, int broker) {
         int lastReported = -1;
         boolean wasDraining = false;
         BlockedReasonFilter notice = new BlockedReasonFilter();
@@ -224,72 +223,6 @@ public final class BrokerCommands implements Callable<Integer> {
         protected void run(MillraceClient client) {
             client.admin().undrainBroker(broker);
             console.print("broker " + broker + " accepts replicas again\n");
-        }
-    }
-
-    @Command(
-            name = "decommission",
-            mixinStandardHelpOptions = true,
-            description = "Remove a broker permanently: drain it, wait until you stop it, and unregister it."
-                    + " If it is a metadata voter, another broker replaces it first.")
-    static final class Decommission extends ClientCommand {
-        @Parameters(paramLabel = "BROKER", description = "Broker id.")
-        private int broker;
-
-        @Option(names = "--dry-run", description = "Show the planned reassignments without starting them.")
-        private boolean dryRun;
-
-        Decommission(Console console) {
-            super(console);
-        }
-
-        @Override
-        protected void run(MillraceClient client) {
-            requireReplacement(client);
-            ReassignmentPrinter.print(console, client.admin().drainBroker(broker, dryRun), dryRun);
-            if (dryRun) {
-                return;
-            }
-            awaitEmpty(console, client, broker);
-            if (isVoter(client)) {
-                console.report("broker " + broker + " is a metadata voter: waiting for its replacement\n");
-            }
-            while (isVoter(client)) {
-                requireReplacement(client);
-                ClientCommand.pause(INTERRUPTED_MESSAGE);
-            }
-            if (find(client, broker).filter(BrokerListing::alive).isPresent()) {
-                console.report("broker " + broker + " has no replicas left: stop it now to finish decommissioning\n");
-            }
-            while (find(client, broker).filter(BrokerListing::alive).isPresent()) {
-                ClientCommand.pause(INTERRUPTED_MESSAGE);
-            }
-            client.admin().unregisterBroker(broker);
-            console.print("broker " + broker + " is decommissioned\n");
-        }
-
-        private boolean isVoter(MillraceClient client) {
-            return find(client, broker).filter(BrokerListing::metadataVoter).isPresent();
-        }
-
-        /** Fails if the broker is a voter that no other broker can replace. */
-        private void requireReplacement(MillraceClient client) {
-            if (!isVoter(client)) {
-                return;
-            }
-            QuorumDescription quorum = client.admin().listVoters();
-            boolean stays = quorum.roleOf(broker)
-                    .filter(role -> role == Role.VOTER || role == Role.RECOVERING)
-                    .isPresent();
-            boolean hasSpare = client.admin().listBrokers().stream()
-                    .anyMatch(other -> other.alive()
-                            && !other.draining()
-                            && quorum.roleOf(other.id()).isEmpty());
-            if (stays && !hasSpare) {
-                throw new CliException("broker " + broker
-                        + " is a metadata voter, and no other broker can replace it; add a broker, or shrink the quorum with 'millrace cluster voters remove "
-                        + broker + "'");
-            }
         }
     }
 

@@ -64,6 +64,11 @@ final class ClusterStatus {
         return problems.isEmpty();
     }
 
+    /** Returns the names of the problems, or empty if the cluster is healthy. */
+    Optional<String> problemNames() {
+        return problems.stream().map(Problem::name).reduce((first, second) -> first + ", " + second);
+    }
+
     private Status status() {
         return problems.isEmpty() ? Status.OK : problems.get(0).severity();
     }

@@ -1,5 +1,6 @@
 package io.millrace.cli.admin;
 
+import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ErrorFormatter;
@@ -13,14 +14,18 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
 
 /** The {@code millrace cluster status} command. */
 @Command(
         name = "status",
         mixinStandardHelpOptions = true,
         description =
-                "Check the health of every broker. Shows leaders, replicas, lag, and any problems with advice on fixing them.",
+                "Check the health of every broker. Shows leaders, replicas, lag, and any problems with advice on fixing them."
+                        + " With --wait, the exit code shows whether the status is OK.",
         footer = {
             "",
             "Columns:",
@@ -56,15 +61,29 @@ final class ClusterStatusCommand implements Runnable {
             description = "Refresh at this interval until interrupted. Default interval: " + DEFAULT_INTERVAL + ".")
     private Duration watch;
 
+    @Mixin
+    private final WaitOption wait = new WaitOption();
+
+    @SuppressWarnings("NullAway.Init") // Set by picocli.
+    @Spec
+    private CommandSpec spec;
+
     ClusterStatusCommand(Console console) {
         this.console = console;
     }
 
     @Override
     public void run() {
+        if (watch != null && wait.isSet()) {
+            throw new ParameterException(spec.commandLine(), "--watch cannot be combined with --wait");
+        }
         try (MillraceClient client = connection.client(console)) {
             if (watch == null) {
-                console.print(render(client.admin()));
+                ClusterStatus status = wait.check(console, () -> read(client.admin()), ClusterStatus::problemNames);
+                console.print(render(client.admin(), status));
+                if (wait.isSet() && !status.isHealthy()) {
+                    throw new CliException("timed out waiting for the status OK; solve the problems above");
+                }
                 return;
             }
             while (true) {
@@ -76,14 +95,17 @@ final class ClusterStatusCommand implements Runnable {
         }
     }
 
-    private String render(Admin admin) {
+    private static ClusterStatus read(Admin admin) {
         ClusterDescription cluster = admin.describeCluster();
-        ClusterStatus status = new ClusterStatus(
+        return new ClusterStatus(
                 cluster,
                 admin.listBrokers(),
                 admin.listTopics(true),
                 admin.describeHealth(cluster.brokers()),
                 Instant.now());
+    }
+
+    private String render(Admin admin, ClusterStatus status) {
         return json ? status.toJson().line() : status.text() + (status.isHealthy() ? rebalanceHint(admin) : "");
     }
 
@@ -99,7 +121,7 @@ final class ClusterStatusCommand implements Runnable {
     /** Renders errors instead of throwing them, so that {@code --watch} keeps running until the cluster recovers. */
     private String renderOrError(Admin admin) {
         try {
-            return render(admin);
+            return render(admin, read(admin));
         } catch (MillraceException e) {
             String error = ErrorFormatter.describe(e);
             return json

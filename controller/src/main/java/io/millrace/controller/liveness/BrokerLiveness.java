@@ -10,6 +10,7 @@ import java.util.Set;
 public final class BrokerLiveness {
     private volatile LiveBrokers live = LiveBrokers.NONE;
     private volatile Set<Integer> stopping = Set.of();
+    private volatile Set<Integer> catchingUp = Set.of();
 
     /** Returns this node's address as it appears in {@link LiveBrokers}. */
     public static String addressOf(ActorSystem<?> system) {
@@ -35,5 +36,14 @@ public final class BrokerLiveness {
 
     public void publishStopping(Set<Integer> brokerIds) {
         stopping = brokerIds;
+    }
+
+    /** Returns whether a broker has announced that some of its replicas have not caught up since its start. */
+    public boolean isCatchingUp(int brokerId) {
+        return catchingUp.contains(brokerId);
+    }
+
+    public void publishCatchingUp(Set<Integer> brokerIds) {
+        catchingUp = brokerIds;
     }
 }

@@ -493,6 +493,7 @@ public final class ProcessCluster implements AutoCloseable {
         return Objects.requireNonNull(brokers.get(id)).pid();
     }
 
+    /** Waits until a broker serves clients. Its replicas may still be catching up, or be unable to. */
     public void awaitReady(int id) {
         try {
             Await.until("broker " + id + " is ready", () -> {
@@ -501,7 +502,7 @@ public final class ProcessCluster implements AutoCloseable {
                         throw new AssertionError("broker " + other + " has exited");
                     }
                 });
-                return get(id, "/ready").map(r -> r.statusCode() == 200).orElse(false);
+                return isServing(id);
             });
         } catch (AssertionError e) {
             String ready = get(id, "/ready").map(HttpResponse::body).orElse("no response");
@@ -510,6 +511,13 @@ public final class ProcessCluster implements AutoCloseable {
                     .collect(Collectors.joining("\n"));
             throw new AssertionError(e.getMessage() + "; /ready returned: " + ready + "; last log lines:\n" + logs, e);
         }
+    }
+
+    public boolean isServing(int id) {
+        return get(id, "/ready")
+                .filter(response ->
+                        response.statusCode() == 200 || response.body().contains("CATCHING_UP"))
+                .isPresent();
     }
 
     /** Waits until any broker reports a controller over HTTP, and returns the controller's broker id. */

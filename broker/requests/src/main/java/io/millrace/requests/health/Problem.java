@@ -72,6 +72,10 @@ public enum Problem {
             Severity.WARNING,
             "No action is needed if the broker has just started and is reading its logs. If this persists,"
                     + " check the disk and the broker's log."),
+    BROKER_CATCHING_UP(
+            Severity.WARNING,
+            "Stop no other broker until this ends. millrace.reassignment.throttle limits the rebuild of a lost disk."
+                    + " If it does not end, solve the problems that this broker reports."),
     UNDER_REPLICATED(
             Severity.WARNING,
             "Start the brokers that cannot be reached. Replace a permanently lost broker with"

@@ -6,7 +6,11 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** The conditions that this broker must meet before it can serve clients. Thread-safe. */
+/**
+ * The conditions that this broker must meet before it can serve clients. It also tracks whether the broker's replicas
+ * have caught up since its start. Only the probe {@code /ready} waits for that, and clients are served before.
+ * Thread-safe.
+ */
 public final class Readiness {
     /** A readiness condition. The constants are in the order in which they are usually met. */
     public enum Condition {
@@ -33,6 +37,11 @@ public final class Readiness {
     private volatile EnumSet<Condition> met = EnumSet.of(Condition.PROGRESS);
 
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
+
+    private final CompletableFuture<Void> caughtUp = new CompletableFuture<>();
+
+    /** The metadata replica is the only one that is known at first. */
+    private volatile int replicasBehind = 1;
 
     public void markMet(Condition condition) {
         set(condition, true);
@@ -70,6 +79,23 @@ public final class Readiness {
     /** Returns a stage that completes when all conditions are met for the first time. */
     public CompletionStage<Void> whenReady() {
         return ready.minimalCompletionStage();
+    }
+
+    /** Returns the number of replicas that have not caught up since the broker's start. Once it is 0, it stays 0. */
+    public int replicasBehind() {
+        return replicasBehind;
+    }
+
+    void setReplicasBehind(int count) {
+        replicasBehind = count;
+        if (count == 0) {
+            caughtUp.complete(null);
+        }
+    }
+
+    /** Returns a stage that completes when {@link #replicasBehind} has become 0. */
+    public CompletionStage<Void> whenCaughtUp() {
+        return caughtUp.minimalCompletionStage();
     }
 
     /**

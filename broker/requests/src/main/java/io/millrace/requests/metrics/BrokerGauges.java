@@ -92,6 +92,10 @@ public final class BrokerGauges {
                 "1 if this broker is ready to serve clients, otherwise 0.",
                 () -> sources.readiness().isReady() ? 1 : 0);
         gauge(
+                "millrace.replicas.catching.up",
+                "Replicas of this broker that have not caught up since its start. /ready fails until it is 0.",
+                sources.readiness()::replicasBehind);
+        gauge(
                 "millrace.pending.requests",
                 "Requests that this broker has accepted but not yet responded to.",
                 sources.gateway()::pendingRequests);

@@ -272,6 +272,16 @@ public interface Admin {
     List<BrokerListing> listBrokers();
 
     /**
+     * Checks whether a broker may stop now without making a partition unavailable. The check reserves nothing, so stop
+     * only one broker for each check.
+     *
+     * @param broker the broker's id
+     * @return the result, with the partitions that block the stop
+     * @throws MillraceException UNKNOWN_BROKER, or a common error
+     */
+    StopCheck checkBrokerStop(int broker);
+
+    /**
      * Reassigns all replicas of a broker to other brokers, a few at a time, and excludes it from placement. Returns
      * when the request is committed. Draining is complete when {@link #listBrokers} shows no replicas on the broker.
      *

@@ -378,9 +378,7 @@ public final class FaultyCluster implements AutoCloseable {
                 } catch (IOException e) {
                     throw new java.io.UncheckedIOException(e);
                 }
-                return cluster.get(awaited, "/ready")
-                        .map(response -> response.statusCode() == 200)
-                        .orElse(false);
+                return cluster.isServing(awaited);
             });
         }
         load.awaitAcknowledged(1);
@@ -445,15 +443,13 @@ public final class FaultyCluster implements AutoCloseable {
                 System.out.printf("self-restarts of broker %d      %10d%n", broker, restarts.size());
             }
             // A broker that was downed during a fault transfers its leaderships and rejoins once all is well.
-            // One whose journal has had an injected I/O error restarts too.
-            int id = broker;
-            boolean hasFailedDisk = completed.stream()
-                    .map(CompletedFault::fault)
-                    .anyMatch(fault -> fault.kind() == Fault.Kind.DISK_FAILS
-                            && fault.brokers().contains(id));
+            // One whose journal has had an injected I/O error restarts too, and so does one on an older copy.
+            boolean hasFailedDisk = hasHad(Fault.Kind.DISK_FAILS, broker);
+            boolean hasOlderCopy = hasHad(Fault.Kind.OLDER_DIRECTORY, broker);
             restarts.stream()
                     .filter(line -> !line.contains("can rejoin"))
                     .filter(line -> !(hasFailedDisk && line.contains("The disk has failed")))
+                    .filter(line -> !(hasOlderCopy && line.contains("The data directory was outdated")))
                     .forEach(brokerProblems::add);
         }
         outages.stream()
@@ -464,6 +460,12 @@ public final class FaultyCluster implements AutoCloseable {
                 .ifPresent(gap -> brokerProblems.add(
                         "health was OK during the outage from " + wallClock(gap.fromNanos(), gap.untilNanos())));
         return longest;
+    }
+
+    private boolean hasHad(Fault.Kind kind, int broker) {
+        return completed.stream()
+                .map(CompletedFault::fault)
+                .anyMatch(fault -> fault.kind() == kind && fault.brokers().contains(broker));
     }
 
     /** Formats a period with times as in the brokers' logs. */

@@ -338,7 +338,7 @@ class DamagedFilesTest {
                                     || reported.contains(partition + " on broker 2")) {
                                 return Optional.of(false);
                             }
-                            boolean isReady = cluster.page(2, "/ready").isPresent();
+                            boolean isReady = cluster.isServing(2);
                             boolean hasLeader =
                                     isReady && !affected(2, "NO_LEADER").contains(partition.toString());
                             return hasLeader ? Optional.of(true) : Optional.<Boolean>empty();

@@ -14,6 +14,7 @@ import java.util.List;
  * @param settled whether it is not shutting down, has working links to all live brokers, and leads no partition that
  *     lags on one of them
  * @param lacksStore whether it has no object store for tiered topics
+ * @param catchingUp whether some of its replicas have not caught up since its start; never set by release 2.2.0
  */
 record MemberState(
         String address,
@@ -23,6 +24,7 @@ record MemberState(
         boolean needsController,
         boolean settled,
         boolean lacksStore,
+        boolean catchingUp,
         Restart restart) {
     /** The broker has not tried to join yet. */
     static final long NONE = -1;
@@ -31,7 +33,7 @@ record MemberState(
     static final long DETACHED = -2;
 
     static final MemberState BOOTING =
-            new MemberState("", NONE, Phase.BOOTING, false, false, false, false, Restart.NONE);
+            new MemberState("", NONE, Phase.BOOTING, false, false, false, false, true, Restart.NONE);
 
     private static final int FIXED_BYTES = 10;
 
@@ -67,7 +69,8 @@ record MemberState(
                 | (settled ? 4 : 0)
                 | (lacksStore ? 8 : 0)
                 | CHECKS_GRANTS
-                | (List.of(Restart.values()).indexOf(restart) << 5);
+                | (List.of(Restart.values()).indexOf(restart) << 5)
+                | (catchingUp ? 128 : 0);
         return Payload.wrap(ByteBuffer.allocate(FIXED_BYTES + utf8.length)
                 .putLong(generation)
                 .put((byte) List.of(Phase.values()).indexOf(phase))
@@ -95,6 +98,7 @@ record MemberState(
                         (flags & 2) != 0,
                         (flags & 4) != 0,
                         (flags & 8) != 0,
+                        (flags & 128) != 0,
                         Restart.values()[(flags >> 5) & 3]);
     }
 }

@@ -76,6 +76,7 @@ public final class MembershipManager {
      * @param isInSync whether the local replicas work, and the live followers of the local leaders keep up
      * @param proposer sends a proposal to the local metadata replica
      * @param shardRunning completes when the shard for this broker's replicas has started
+     * @param caughtUp completes when this broker's replicas have caught up after its start
      */
     public record Services(
             PeerConnections peers,
@@ -85,6 +86,7 @@ public final class MembershipManager {
             boolean hasStore,
             Consumer<MetadataReplica.Propose> proposer,
             CompletableFuture<?> shardRunning,
+            CompletableFuture<?> caughtUp,
             ControllerProxy proxy,
             Behavior<ControllerCommand> controller) {}
 
@@ -125,6 +127,7 @@ public final class MembershipManager {
             manager.akka.subscribe(
                     context.messageAdapter(ClusterEvent.ClusterDomainEvent.class, event -> Step.AKKA_CHANGED));
             context.pipeToSelf(services.shardRunning, (running, failure) -> Step.INPUT_CHANGED);
+            context.pipeToSelf(services.caughtUp, (done, failure) -> Step.INPUT_CHANGED);
             CoordinatedShutdown.get(context.getSystem())
                     .addTask(CoordinatedShutdown.PhaseBeforeServiceUnbind(), "announce-shutdown", () -> {
                         self.tell(Step.INPUT_CHANGED);
@@ -232,6 +235,7 @@ public final class MembershipManager {
                 services.proxy.needsController(),
                 settled,
                 !services.hasStore,
+                !services.caughtUp.isDone(),
                 isShuttingDown() ? MemberState.Restart.IMMINENT : rules.restart());
     }
 
@@ -293,6 +297,11 @@ public final class MembershipManager {
                 .filter(broker -> broker.state().lacksStore())
                 .map(broker -> broker.id().brokerId())
                 .collect(Collectors.toCollection(TreeSet::new));
+        // First, so that a broker that has just come up never seems to have caught up.
+        services.liveness.publishCatchingUp(seen.live().stream()
+                .filter(broker -> broker.state().catchingUp())
+                .map(broker -> broker.id().brokerId())
+                .collect(Collectors.toSet()));
         services.liveness.publish(new LiveBrokers(up, new TreeSet<>(), withoutStore));
         services.liveness.publishStopping(seen.live().stream()
                 .filter(broker -> broker.id().equals(self)

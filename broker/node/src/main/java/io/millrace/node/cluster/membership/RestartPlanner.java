@@ -12,12 +12,33 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.IntPredicate;
-import java.util.function.ObjIntConsumer;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** The choice of the brokers that may stop at the same time (docs/design/membership.md#akka-membership). Pure. */
 public final class RestartPlanner {
+    /**
+     * A Raft group. During a reassignment, the metadata does not show which of the old and new members are voters at
+     * the moment. All of them therefore count as members, and the smaller of the two sets counts as the group's size.
+     *
+     * @param topic null for the metadata group
+     * @param targetSize the size when no reassignment is in progress
+     */
+    record Group(
+            @Nullable TopicMetadata topic,
+            int partition,
+            Collection<Integer> members,
+            int size,
+            int targetSize,
+            int inSyncMin) {
+        /** Returns the number of members without which it keeps a majority and its {@code min.insync.replicas}. */
+        int spare() {
+            return size - Math.max(size / 2 + 1, inSyncMin);
+        }
+    }
+
     private RestartPlanner() {}
 
     /**
@@ -34,9 +55,9 @@ public final class RestartPlanner {
         Set<Integer> chosen = new HashSet<>(candidates);
         // First remove the members of groups that can spare no broker. Otherwise the next pass could keep such a broker
         // in place of one that is able to restart.
-        forEachGroup(metadata, (members, spare) -> {
-            if (count(members, absent) >= spare) {
-                members.forEach(chosen::remove);
+        forEachGroup(metadata, group -> {
+            if (count(group.members(), absent) >= group.spare()) {
+                group.members().forEach(chosen::remove);
             }
         });
         // If a group has more candidates than it can spare, keep the first ones by rack. Replicas are spread over
@@ -44,12 +65,12 @@ public final class RestartPlanner {
         Comparator<Integer> order = Comparator.comparing((Integer id) ->
                         metadata.broker(id).flatMap(BrokerRegistration::rack).orElse(""))
                 .thenComparing(Comparator.naturalOrder());
-        forEachGroup(metadata, (members, spare) -> {
-            if (count(members, chosen) > 1) {
-                members.stream()
+        forEachGroup(metadata, group -> {
+            if (count(group.members(), chosen) > 1) {
+                group.members().stream()
                         .filter(chosen::contains)
                         .sorted(order)
-                        .skip((long) spare - count(members, absent))
+                        .skip((long) group.spare() - count(group.members(), absent))
                         .toList()
                         .forEach(chosen::remove);
             }
@@ -57,40 +78,42 @@ public final class RestartPlanner {
         return chosen;
     }
 
-    /** Passes the members of each group to the action, with the number of them that it can do without. */
-    private static void forEachGroup(ClusterMetadata metadata, ObjIntConsumer<Collection<Integer>> action) {
-        visit(metadata.quorum().voters(), metadata.quorum().target(), List.of(), 1, action);
+    /** Passes the metadata group and then each partition to the action. */
+    static void forEachGroup(ClusterMetadata metadata, Consumer<Group> action) {
+        action.accept(
+                groupOf(null, 0, metadata.quorum().voters(), metadata.quorum().target(), List.of(), 1));
         for (TopicMetadata topic : metadata.topics().values()) {
             int inSyncMin = TopicSettings.of(topic.effectiveSettings()).minInSyncReplicas();
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
                 List<Integer> superseded = topic.reassignment(partition)
                         .map(Reassignment::supersededTargets)
                         .orElse(List.of());
-                visit(topic.replicas(partition), topic.targetReplicas(partition), superseded, inSyncMin, action);
+                action.accept(groupOf(
+                        topic,
+                        partition,
+                        topic.replicas(partition),
+                        topic.targetReplicas(partition),
+                        superseded,
+                        inSyncMin));
             }
         }
     }
 
-    /**
-     * Passes one group to the action. During a reassignment, the metadata does not show which of the old and new
-     * members are voters at the moment. All of them therefore count as members, and the smaller of the two sets
-     * determines how many the group can spare.
-     */
-    private static void visit(
+    private static Group groupOf(
+            @Nullable TopicMetadata topic,
+            int partition,
             Collection<Integer> current,
             Collection<Integer> target,
             List<Integer> superseded,
-            int inSyncMin,
-            ObjIntConsumer<Collection<Integer>> action) {
-        int size = Math.min(current.size(), target.size());
-        action.accept(
+            int inSyncMin) {
+        Collection<Integer> members =
                 current.size() == target.size() && current.containsAll(target) && superseded.isEmpty()
                         ? current
                         : Stream.of(current, target, superseded)
                                 .flatMap(Collection::stream)
                                 .distinct()
-                                .toList(),
-                size - Math.max(size / 2 + 1, inSyncMin));
+                                .toList();
+        return new Group(topic, partition, members, Math.min(current.size(), target.size()), target.size(), inSyncMin);
     }
 
     private static int count(Collection<Integer> members, Set<Integer> among) {

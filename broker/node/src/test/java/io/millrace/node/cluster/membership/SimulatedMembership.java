@@ -342,6 +342,7 @@ final class SimulatedMembership {
                 requestIsWaiting,
                 node.live.values().stream().allMatch(LiveBroker::direct),
                 false,
+                false,
                 node.rules.restart());
     }
 

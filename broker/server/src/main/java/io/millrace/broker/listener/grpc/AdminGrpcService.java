@@ -8,6 +8,8 @@ import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.AlterTopicResponse;
 import io.millrace.protocol.v1.ChangeVoterRequest;
 import io.millrace.protocol.v1.ChangeVoterResponse;
+import io.millrace.protocol.v1.CheckBrokerStopRequest;
+import io.millrace.protocol.v1.CheckBrokerStopResponse;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.CreateTopicResponse;
 import io.millrace.protocol.v1.DeclareBrokerLostRequest;
@@ -56,6 +58,7 @@ import io.millrace.protocol.v1.UpgradeFeaturesResponse;
 import io.millrace.requests.admin.AdminApi;
 import io.millrace.requests.admin.ClusterAdminApi;
 import io.millrace.requests.admin.StalledWriteApi;
+import io.millrace.requests.admin.StopCheckApi;
 import io.millrace.requests.recovery.RecoveryApi;
 import java.util.concurrent.CompletionStage;
 
@@ -63,13 +66,20 @@ import java.util.concurrent.CompletionStage;
 final class AdminGrpcService implements AdminServicePowerApi {
     private final AdminApi api;
     private final ClusterAdminApi cluster;
+    private final StopCheckApi stopCheck;
     private final RecoveryApi recovery;
     private final StalledWriteApi stalledWrites;
 
-    AdminGrpcService(AdminApi api, ClusterAdminApi cluster, RecoveryApi recovery, StalledWriteApi stalledWrites) {
+    AdminGrpcService(
+            AdminApi api,
+            ClusterAdminApi cluster,
+            StopCheckApi stopCheck,
+            RecoveryApi recovery,
+            StalledWriteApi stalledWrites) {
         this.recovery = recovery;
         this.api = api;
         this.cluster = cluster;
+        this.stopCheck = stopCheck;
         this.stalledWrites = stalledWrites;
     }
 
@@ -151,6 +161,11 @@ final class AdminGrpcService implements AdminServicePowerApi {
     public CompletionStage<DescribeBrokerConfigResponse> describeBrokerConfig(
             DescribeBrokerConfigRequest request, Metadata metadata) {
         return cluster.describeBrokerConfig(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<CheckBrokerStopResponse> checkBrokerStop(CheckBrokerStopRequest request, Metadata metadata) {
+        return stopCheck.checkBrokerStop(request, CallContexts.of(metadata));
     }
 
     @Override

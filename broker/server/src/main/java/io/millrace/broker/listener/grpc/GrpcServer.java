@@ -138,7 +138,11 @@ public final class GrpcServer implements ClientProtocol {
                         AdminService.description,
                         AdminServicePowerApiHandlerFactory.create(
                                 new AdminGrpcService(
-                                        apis.admin(), apis.clusterAdmin(), apis.recovery(), apis.stalledWrites()),
+                                        apis.admin(),
+                                        apis.clusterAdmin(),
+                                        apis.stopCheck(),
+                                        apis.recovery(),
+                                        apis.stalledWrites()),
                                 errors,
                                 system)));
         services.put(

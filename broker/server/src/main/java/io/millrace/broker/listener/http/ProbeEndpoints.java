@@ -38,7 +38,15 @@ final class ProbeEndpoints {
     private static HttpResponse ready(Readiness readiness) {
         List<String> missing =
                 readiness.missing().stream().map(Readiness.Condition::missing).toList();
-        return missing.isEmpty() ? Json.ok(new Ready("READY", missing)) : Json.of(503, new Ready("NOT_READY", missing));
+        int behind = readiness.replicasBehind();
+        if (!missing.isEmpty()) {
+            return Json.of(503, new Ready("NOT_READY", missing));
+        } else if (behind > 0) {
+            // The probe needs no credentials, so it names no topic.
+            String detail = behind + " of its replicas " + (behind == 1 ? "has" : "have") + " not caught up";
+            return Json.of(503, new Ready("CATCHING_UP", List.of(detail)));
+        }
+        return Json.ok(new Ready("READY", missing));
     }
 
     private static HttpResponse metrics(String text) {

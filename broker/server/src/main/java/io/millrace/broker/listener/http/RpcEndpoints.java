@@ -46,6 +46,7 @@ final class RpcEndpoints {
                 rpc(
                         AdminServiceGrpc.getDescribeFeaturesMethod(),
                         (request, caller) -> cluster.describeFeatures(caller)),
+                rpc(AdminServiceGrpc.getCheckBrokerStopMethod(), apis.stopCheck()::checkBrokerStop),
                 rpc(AdminServiceGrpc.getCreateTopicMethod(), admin::createTopic),
                 rpc(AdminServiceGrpc.getRestoreTopicMethod(), admin::restoreTopic),
                 rpc(AdminServiceGrpc.getDescribeTopicMethod(), admin::describeTopic),

@@ -3,9 +3,11 @@ package io.millrace.broker.listener.http;
 import akka.http.javadsl.model.HttpMethods;
 import akka.http.javadsl.model.HttpResponse;
 import com.google.protobuf.Descriptors;
+import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.grpc.MethodDescriptor;
 import io.grpc.protobuf.ProtoMethodDescriptorSupplier;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.Http;
 import io.millrace.protocol.v1.HttpBinding;
 import io.millrace.requests.request.RequestContext;
@@ -51,9 +53,19 @@ final class Transcoder {
     private static <Q extends Message> Q request(Q empty, HttpBinding binding, HttpEndpoint.Request http) {
         Message.Builder request = (binding.hasPost() ? ProtoJson.parse(empty, http.body()) : empty).toBuilder();
         for (int i = 0; i < binding.getPathFieldsCount(); i++) {
-            request.setField(empty.getDescriptorForType().findFieldByName(binding.getPathFields(i)), http.parameter(i));
+            FieldDescriptor field = empty.getDescriptorForType().findFieldByName(binding.getPathFields(i));
+            request.setField(field, valueOf(field, http.parameter(i)));
         }
         return (Q) request.build();
+    }
+
+    private static Object valueOf(FieldDescriptor field, String parameter) {
+        if (field.getJavaType() == FieldDescriptor.JavaType.STRING) {
+            return parameter;
+        } else if (!parameter.matches("[0-9]{1,9}")) {
+            throw new RequestError.InvalidRequest(field.getName(), "must be a number").asException();
+        }
+        return Integer.valueOf(parameter);
     }
 
     private static <M> M prototype(MethodDescriptor.Marshaller<M> marshaller) {

@@ -49,10 +49,11 @@ paths:
     get:
       tags: [probes]
       operationId: ready
-      summary: Check that this broker is ready to serve clients
+      summary: Check that this broker serves clients, and that its replicas have caught up
       description: >-
-        For readiness probes. Returns 503 during startup, while the broker has no cluster metadata, and from the start
-        of a graceful shutdown.
+        For readiness probes. Returns 503 with the status NOT_READY while the broker does not serve clients: during
+        startup, while it has withdrawn, and from the start of a graceful shutdown. After a start, it returns 503 with
+        the status CATCHING_UP until each of its replicas has been in sync once. It already serves clients then.
       responses:
         "503":
           description: The broker is not ready

@@ -12,12 +12,14 @@ import io.millrace.client.admin.QuorumDescription;
 import io.millrace.client.admin.ReassignmentPlan;
 import io.millrace.client.admin.ReplicaRebalancePlan;
 import io.millrace.client.admin.StalledWriteListing;
+import io.millrace.client.admin.StopCheck;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.common.HostPort;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.Broker;
 import io.millrace.protocol.v1.BrokerSetting;
 import io.millrace.protocol.v1.BrokerState;
+import io.millrace.protocol.v1.CheckBrokerStopResponse;
 import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
 import io.millrace.protocol.v1.DescribeGroupResponse;
 import io.millrace.protocol.v1.GetHealthResponse;
@@ -115,6 +117,23 @@ final class AdminResponses {
                         .map(one -> new ClusterDescription.ListenerDescription(
                                 one.getName(), new HostPort(one.getHost(), one.getPort()), one.getSecurityProtocol()))
                         .toList());
+    }
+
+    static StopCheck stopCheck(CheckBrokerStopResponse response) {
+        return new StopCheck(
+                response.getCanStop(),
+                response.getBlockerCount(),
+                affectedPartitions(response.getBlockersList()),
+                response.getWarningCount(),
+                affectedPartitions(response.getWarningsList()));
+    }
+
+    private static List<StopCheck.AffectedPartition> affectedPartitions(
+            List<CheckBrokerStopResponse.Partition> partitions) {
+        return partitions.stream()
+                .map(it -> new StopCheck.AffectedPartition(
+                        new TopicPartition(it.getTopic(), it.getPartition()), it.getReason()))
+                .toList();
     }
 
     static BrokerListing brokerListing(BrokerState state) {

@@ -20,6 +20,7 @@ import io.millrace.client.admin.RecoveryPlan;
 import io.millrace.client.admin.ReplicaRebalancePlan;
 import io.millrace.client.admin.RestoredTopic;
 import io.millrace.client.admin.StalledWriteListing;
+import io.millrace.client.admin.StopCheck;
 import io.millrace.client.admin.TopicChange;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.admin.TopicRestore;
@@ -40,6 +41,7 @@ import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.ChangeVoterRequest;
 import io.millrace.protocol.v1.ChangeVoterResponse;
+import io.millrace.protocol.v1.CheckBrokerStopRequest;
 import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.DeclareBrokerLostRequest;
@@ -297,6 +299,14 @@ public final class DefaultAdmin implements Admin {
                 .stream()
                 .map(AdminResponses::brokerListing)
                 .toList();
+    }
+
+    @Override
+    public StopCheck checkBrokerStop(int broker) {
+        CheckBrokerStopRequest request =
+                CheckBrokerStopRequest.newBuilder().setBrokerId(broker).build();
+        return AdminResponses.stopCheck(
+                Futures.await(caller.read(AdminServiceGrpc.getCheckBrokerStopMethod(), request)));
     }
 
     @Override

@@ -1,0 +1,87 @@
+package io.millrace.node.cluster.membership;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.controller.metadata.MetadataQuorum;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class StopRisksTest {
+    /** Broker 4 is to stop. It is no metadata voter. */
+    @ParameterizedTest(name = "{0}")
+    @CsvSource({
+        // case, replicas, min.insync.replicas, in sync, down, catching up, expected
+        "all in sync,                 4 5 6,     1, 4 5 6,     '',  '',  ''",
+        "another one lags,            4 5 6,     1, 4 5,       '',  '',  blocks: brokers [6]",
+        "stale in-sync set,           4 5 6,     1, 4 5 6,     6,   '',  blocks: brokers [6]",
+        "only this one lags,          4 5 6,     1, 5 6,       '',  4,   ''",
+        "both followers lag,          4 5 6,     1, 5,         '',  '',  blocks: brokers [6]",
+        "behind in other partitions,  4 5 6,     1, 4 5 6,     '',  6,   ''",
+        "five replicas,               4 5 6 7 8, 1, 4 5 6 7,   8,   '',  ''",
+        "five replicas need four,     4 5 6 7 8, 4, 4 5 6 7,   8,   '',  blocks: brokers [8]",
+        "election,                    4 5 6,     1, '',        '',  '',  ''",
+        "election after a crash,      4 5 6,     1, '',        5,   '',  blocks: brokers [5]",
+        "election after a restart,    4 5 6,     1, '',        '',  5,   blocks: brokers [5]",
+        "offline,                     4 5 6,     1, '',        5,   6,   warns: already offline",
+        "one replica,                 4,         1, 4,         '',  '',  warns: one replica",
+        "two replicas,                4 5,       1, '',        5,   '',  warns: two replicas",
+        "needs all replicas,          4 5 6,     3, 4 5 6,     '',  '',  warns: rejects writes",
+        "needs all and lacks one,     4 5 6,     3, 4 5,       6,   '',  blocks: brokers [6]",
+        "on other brokers,            5 6 7,     1, 5,         '',  '',  ''"
+    })
+    void partitionBlocksAStopOnlyIfWaitingHelps(
+            String name,
+            String replicas,
+            String inSyncMin,
+            String inSync,
+            String down,
+            String catchingUp,
+            String expected) {
+        var metadata = SimulatedMembership.metadata(
+                9,
+                MetadataQuorum.of(Set.of(1, 2, 3)),
+                List.of(ids(replicas)),
+                Map.of("min.insync.replicas", inSyncMin));
+
+        List<StopRisks.Risk> risks = new StopRisks(
+                        metadata, id -> !ids(down).contains(id), ids(catchingUp)::contains, any -> ids(inSync))
+                .of(4);
+
+        assertThat(risks).as(name).hasSize(expected.isEmpty() ? 0 : 1).allSatisfy(risk -> {
+            assertThat(risk.blocks()).isEqualTo(expected.startsWith("blocks"));
+            assertThat(risk.reason()).contains(expected.substring(expected.indexOf(' ') + 1));
+        });
+    }
+
+    @Test
+    void metadataVoterWaitsForTheOtherVoters() {
+        MetadataQuorum intact = MetadataQuorum.of(Set.of(1, 2, 3));
+        var rebuilding =
+                new MetadataQuorum(intact.voters(), new TreeSet<>(Set.of(3)), intact.target(), intact.excluded());
+
+        assertThat(risksOfBroker1(intact, Set.of(4))).isEmpty();
+        assertThat(risksOfBroker1(intact, Set.of(1))).isEmpty();
+        assertThat(risksOfBroker1(intact, Set.of(2, 3))).singleElement().matches(StopRisks.Risk::blocks);
+        assertThat(risksOfBroker1(rebuilding, Set.of()))
+                .containsExactly(new StopRisks.Risk(
+                        "__metadata", 0, true, "its replicas on the brokers [3] are down or not in sync"));
+    }
+
+    private static List<StopRisks.Risk> risksOfBroker1(MetadataQuorum quorum, Set<Integer> catchingUp) {
+        var metadata = SimulatedMembership.metadata(4, quorum, List.of(), Map.of());
+        return new StopRisks(metadata, id -> true, catchingUp::contains, any -> List.of()).of(1);
+    }
+
+    private static List<Integer> ids(String text) {
+        return Arrays.stream(text.split(" ", -1))
+                .filter(id -> !id.isEmpty())
+                .map(Integer::valueOf)
+                .toList();
+    }
+}

@@ -1,0 +1,76 @@
+package io.millrace.cli.admin;
+
+import io.millrace.cli.support.CliException;
+import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.Console;
+import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Text;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.StopCheck;
+import java.util.List;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code millrace broker can-stop}. */
+@Command(
+        name = "can-stop",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Check whether a broker may stop now. If not, list the partitions that would become unavailable because"
+                    + " their other replicas are down or behind, and exit with code 1.",
+            "Partitions with one or two replicas, and those that are already offline, only cause warnings."
+        },
+        footer = {"", "Example:", "  millrace broker can-stop 2 --wait && systemctl restart millrace-broker"})
+final class CanStopCommand extends ClientCommand {
+    private static final int LINES_MAX = 20;
+
+    @Parameters(paramLabel = "BROKER", description = "Broker id.")
+    private int broker;
+
+    @Mixin
+    private final WaitOption wait = new WaitOption();
+
+    @Option(names = "--json", description = "Print JSON instead of text.")
+    private boolean json;
+
+    CanStopCommand(Console console) {
+        super(console);
+    }
+
+    @Override
+    protected void run(MillraceClient client) {
+        StopCheck check = wait.check(console, () -> client.admin().checkBrokerStop(broker), CanStopCommand::obstacle);
+        if (json) {
+            console.print(JsonObject.of(check)
+                    .with("blockers", check.blockers(), JsonObject::of)
+                    .with("warnings", check.warnings(), JsonObject::of)
+                    .line());
+        } else {
+            console.print(lines("BLOCKED", check.blockers(), check.blockerCount())
+                    + lines("WARNING", check.warnings(), check.warningCount())
+                    + (check.canStop() ? "broker " + broker + " can stop\n" : ""));
+        }
+        obstacle(check).ifPresent(obstacle -> {
+            throw new CliException("broker " + broker + " must not stop now: " + obstacle
+                    + "; start the brokers that are down, and wait until they are ready");
+        });
+    }
+
+    private static Optional<String> obstacle(StopCheck check) {
+        return check.canStop()
+                ? Optional.empty()
+                : Optional.of(Text.count(check.blockerCount(), "partition needs", "partitions need") + " it");
+    }
+
+    private static String lines(String label, List<StopCheck.AffectedPartition> partitions, int count) {
+        StringBuilder text = new StringBuilder();
+        partitions.stream()
+                .limit(LINES_MAX)
+                .forEach(it -> text.append(label + "  " + it.partition() + ": " + it.reason() + "\n"));
+        int omitted = count - Math.min(partitions.size(), LINES_MAX);
+        return text + (omitted > 0 ? label + "  and " + omitted + " more\n" : "");
+    }
+}

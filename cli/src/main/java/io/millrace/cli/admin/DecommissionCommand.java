@@ -1,0 +1,150 @@
+package io.millrace.cli.admin;
+
+import io.millrace.cli.support.CliException;
+import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.Console;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.BrokerListing;
+import io.millrace.client.admin.QuorumDescription;
+import io.millrace.client.admin.QuorumDescription.Role;
+import io.millrace.client.common.MillraceException;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code millrace broker decommission}. It can be interrupted and repeated. */
+@Command(
+        name = "decommission",
+        mixinStandardHelpOptions = true,
+        description = "Remove brokers permanently: drain them, wait until you stop them, and unregister them."
+                + " If one is a metadata voter, another broker replaces it first.")
+final class DecommissionCommand extends ClientCommand {
+    @Parameters(paramLabel = "BROKER", arity = "0..*", description = "The ids of the brokers.")
+    private List<Integer> named = List.of();
+
+    @Option(
+            names = "--above",
+            paramLabel = "ID",
+            description = "Remove all brokers with a higher id, if there are any, instead of named ones.")
+    private @Nullable Integer above;
+
+    @Option(
+            names = "--keep-running",
+            description = "Return when the brokers may be stopped. Repeat the command without this option to finish.")
+    private boolean keepRunning;
+
+    @Option(names = "--dry-run", description = "Show the planned reassignments without starting them.")
+    private boolean dryRun;
+
+    DecommissionCommand(Console console) {
+        super(console);
+    }
+
+    @Override
+    protected void validate() {
+        if (named.isEmpty() == (above == null)) {
+            throw usageError("either name the brokers, or use --above");
+        }
+    }
+
+    @Override
+    protected void run(MillraceClient client) {
+        List<BrokerListing> before = client.admin().listBrokers();
+        Integer lastKept = above;
+        List<Integer> brokers = lastKept == null
+                ? named.stream().distinct().toList()
+                : before.stream()
+                        .map(BrokerListing::id)
+                        .filter(id -> id > lastKept)
+                        .toList();
+        if (brokers.isEmpty()) {
+            console.print("no broker has an id above " + lastKept + "\n");
+        }
+        startDrains(client, brokers, before);
+        if (dryRun) {
+            return;
+        }
+        brokers.forEach(broker -> awaitUnused(client, broker));
+        for (int broker : brokers) {
+            if (keepRunning) {
+                console.print("broker " + broker + " has no replicas left: it is safe to stop\n");
+            } else {
+                unregisterWhenStopped(client, broker);
+            }
+        }
+    }
+
+    /** Drains all brokers together, so that no replica moves twice. If one is refused, the others are undrained. */
+    private void startDrains(MillraceClient client, List<Integer> brokers, List<BrokerListing> before) {
+        List<Integer> started = new ArrayList<>();
+        try {
+            for (int broker : brokers) {
+                requireReplacement(client, broker);
+                ReassignmentPrinter.print(console, client.admin().drainBroker(broker, dryRun), dryRun);
+                if (!dryRun && before.stream().noneMatch(it -> it.id() == broker && it.draining())) {
+                    started.add(broker);
+                }
+            }
+        } catch (MillraceException | CliException e) {
+            for (int broker : started) {
+                client.admin().undrainBroker(broker);
+                console.report("cancelled the drain of broker " + broker + "\n");
+            }
+            throw e;
+        }
+    }
+
+    private void awaitUnused(MillraceClient client, int broker) {
+        BrokerCommands.awaitEmpty(console, client, broker);
+        if (isVoter(client, broker)) {
+            console.report("broker " + broker + " is a metadata voter: waiting for its replacement\n");
+        }
+        while (isVoter(client, broker)) {
+            requireReplacement(client, broker);
+            pause(BrokerCommands.INTERRUPTED_MESSAGE);
+        }
+    }
+
+    private void unregisterWhenStopped(MillraceClient client, int broker) {
+        if (isAlive(client, broker)) {
+            console.report("broker " + broker + " has no replicas left: stop it now to finish decommissioning\n");
+        }
+        while (isAlive(client, broker)) {
+            pause(BrokerCommands.INTERRUPTED_MESSAGE);
+        }
+        client.admin().unregisterBroker(broker);
+        console.print("broker " + broker + " is decommissioned\n");
+    }
+
+    private static boolean isAlive(MillraceClient client, int broker) {
+        return BrokerCommands.find(client, broker).filter(BrokerListing::alive).isPresent();
+    }
+
+    private static boolean isVoter(MillraceClient client, int broker) {
+        return BrokerCommands.find(client, broker)
+                .filter(BrokerListing::metadataVoter)
+                .isPresent();
+    }
+
+    /** Fails if the broker is a voter that no other broker can replace. */
+    private static void requireReplacement(MillraceClient client, int broker) {
+        if (!isVoter(client, broker)) {
+            return;
+        }
+        QuorumDescription quorum = client.admin().listVoters();
+        boolean stays = quorum.roleOf(broker)
+                .filter(role -> role == Role.VOTER || role == Role.RECOVERING)
+                .isPresent();
+        boolean hasSpare = client.admin().listBrokers().stream()
+                .anyMatch(other -> other.alive()
+                        && !other.draining()
+                        && quorum.roleOf(other.id()).isEmpty());
+        if (stays && !hasSpare) {
+            throw new CliException("broker " + broker + " is a metadata voter, and no other broker can replace it; add"
+                    + " a broker, or shrink the quorum with 'millrace cluster voters remove " + broker + "'");
+        }
+    }
+}
