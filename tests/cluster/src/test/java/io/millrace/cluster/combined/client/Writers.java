@@ -1,5 +1,6 @@
 package io.millrace.cluster.combined.client;
 
+import io.millrace.cluster.combined.model.Event;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.BatchCompression;
@@ -116,7 +117,7 @@ record Writers(Workload workload, MillraceClient client) {
                     continue;
                 }
                 if (workload.hasSetting(topic, "deduplication.window.ms")
-                        && out.send(workload.variantOf(original, original.value()), "a duplicate")
+                        && out.send(workload.variantOf(original, original.value()), Event.Write.DUPLICATE)
                                 .get()) {
                     workload.exercised(Feature.DEDUPLICATION);
                 }

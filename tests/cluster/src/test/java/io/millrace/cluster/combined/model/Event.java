@@ -74,7 +74,10 @@ public sealed interface Event {
      */
     record Write(
             long id, WriteKind kind, long unit, String topic, Content content, long timestampMillis, String forbidden)
-            implements Event {}
+            implements Event {
+        /** The value of {@code forbidden} for a record that content deduplication must drop. */
+        public static final String DUPLICATE = "a duplicate";
+    }
 
     /** The position that a broker has returned to one producer instance. */
     record Appended(long id, long producer, Position position) implements Event {}

@@ -47,7 +47,10 @@ final class WriteChecks {
     private void checkMayExist(Entry entry) {
         Write write = entry.write();
         Timed<Decided> decision = log.decisions.get(write.unit());
-        if (!write.forbidden().isEmpty()) {
+        // A recovery empties the deduplication window, and may have lost the original.
+        boolean isNoDuplicate = write.forbidden().equals(Write.DUPLICATE)
+                && view.undoneBy(entry.writtenAt()).equals(Optional.of(SwitchKind.RECOVER_PARTITIONS));
+        if (!write.forbidden().isEmpty() && !isNoDuplicate) {
             view.broken(Rule.VISIBILITY, entry + " is visible, but is " + write.forbidden());
         } else if (decision != null && !decision.event().visible()) {
             view.broken(Rule.VISIBILITY, entry + " is visible, but was refused or cancelled");
