@@ -1,4 +1,5 @@
-# Functions for the checks with third-party clients. The caller sets $tools, the directory for installed programs.
+# Functions for the checks with third-party clients. The caller sets $tools, the directory for installed programs, and
+# $work, a temporary directory.
 # shellcheck shell=bash disable=SC2154
 
 fail() {
@@ -33,4 +34,25 @@ expect() {
     for part in "$@"; do
         [[ $text == *"$part"* ]] || fail "expected '$part' in: $text"
     done
+}
+
+# Runs a command with its output in $work/output, and shows that only if it fails.
+quietly() {
+    "$@" >"$work/output" 2>&1 || fail "$* failed: $(tail -n 60 "$work/output")"
+}
+
+# Repeats a command until it succeeds, for up to five minutes.
+await() {
+    local output deadline=$((SECONDS + 300))
+    until output=$("$@" 2>&1); do
+        [ "$SECONDS" -lt "$deadline" ] || fail "timed out after 5 minutes waiting for $*: $(tail -n 40 <<<"$output")"
+        sleep 1
+    done
+}
+
+# Runs a command that must fail, and prints its output.
+refused() {
+    local output
+    if output=$("$@" 2>&1); then fail "$* has succeeded, but should have failed: $output"; fi
+    echo "$output"
 }

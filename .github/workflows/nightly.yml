@@ -1,4 +1,5 @@
 # The stages that only '.ci/run full' has. The release workflow also requires them.
+# The stage 'containers' is missing, because its sandbox needs cgroup v1, which GitHub's runners do not have.
 name: Nightly
 
 on:
@@ -17,7 +18,7 @@ jobs:
       fail-fast: false
       matrix:
         stage:
-          [full-lint, seeds, mutants, fresh-seeds, long, ecosystem, frameworks, combinations, long-chaos, disks, racks, upgrade, containers, fuzz]
+          [full-lint, seeds, mutants, fresh-seeds, long, ecosystem, frameworks, combinations, long-chaos, disks, racks, upgrade, fuzz]
     uses: ./.github/workflows/run.yml
     with:
       name: ${{ matrix.stage }}

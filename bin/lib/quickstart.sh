@@ -271,14 +271,16 @@ wait_until_ready() {
 
 # Waits for a broker to exit after SIGTERM, then kills it. That is safe, because acknowledged records are on disk.
 await_exit() {
-  local id="$1" pid="$2" waited=0
-  # 35 s: a broker first transfers leadership, and exits after millrace.shutdown-timeout at the latest.
-  while [ "$waited" -lt 175 ] && running_pid "$id" >/dev/null; do
+  local id="$1" pid="$2" waited=0 seconds=35
+  # A broker first transfers leadership, and exits after millrace.shutdown-timeout at the latest. Its JVM may then still
+  # have to write the class archive, which is slow on a busy machine.
+  if needs_archive "$BROKER_ARCHIVE" "$BROKER_JAR"; then seconds=120; fi
+  while [ "$waited" -lt $((seconds * 5)) ] && running_pid "$id" >/dev/null; do
     sleep 0.2
     waited=$((waited + 1))
   done
   if running_pid "$id" >/dev/null; then
-    echo "broker $id did not stop within 35 s; killing it"
+    echo "broker $id did not stop within $seconds s; killing it"
     kill -KILL "$pid" 2>/dev/null || true
   elif [ "$(pid_file "$id")" -nt "$BROKER_JAR" ]; then # not rebuilt since the broker started
     install_archive "$(recorded_archive "$id")" "$BROKER_ARCHIVE"

@@ -4,7 +4,7 @@
 #   docker build -f deploy/docker/Dockerfile -t millrace:2.2.0 .
 #   bin/millrace security init deploy/compose/secrets --context compose --host 'localhost,broker-{id}'
 #   sudo chown -R 10001 deploy/compose/secrets/broker-*
-#   docker compose -f deploy/compose/compose.yaml up -d
+#   docker compose -f deploy/compose/compose.yaml up --wait
 #   bin/millrace context use compose && bin/millrace cluster status
 #
 # Programs on the host connect to localhost:9092. Containers in the network millrace_default connect to broker-1:9092.
@@ -18,6 +18,12 @@ x-broker: &broker
   restart: unless-stopped
   stop_grace_period: 60s # must exceed millrace.shutdown-timeout
   mem_limit: 1g
+  # It passes when the broker's replicas have caught up. Each check starts a JVM, so the interval is long.
+  healthcheck:
+    test: millrace wait-ready --broker $$MILLRACE_BROKER_ID,localhost:9192 --tls-ca /security/ca.pem --timeout 30s
+    interval: 15s
+    timeout: 60s
+    start_period: 1h
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 

@@ -9,22 +9,21 @@ ARG BASE_IMAGE=docker.io/library/eclipse-temurin:17-jre
 FROM $BASE_IMAGE AS unpack
 ADD deploy/distribution/target/millrace-*.tar.gz /unpacked/
 RUN mv /unpacked/millrace-* /opt/millrace
-COPY deploy/docker/entrypoint.sh deploy/docker/dev.conf /opt/millrace/docker/
+COPY deploy/docker/entrypoint.sh deploy/docker/dev.conf deploy/docker/record-archives.sh /opt/millrace/docker/
 RUN chmod -R a+rX /opt/millrace/docker
 
 FROM $BASE_IMAGE
 # A new named volume inherits the owner of its mount point. /tiered is for a volume that serves as the object store.
-RUN useradd --uid 10001 --user-group --create-home millrace && install -d -o millrace -g millrace /data /tiered
+RUN useradd --uid 10001 --user-group --create-home millrace \
+    && install -d -o millrace -g millrace /data /tiered /var/cache/millrace
 COPY --from=unpack /opt/millrace /opt/millrace
 # Kubernetes can verify runAsNonRoot only for a numeric user.
 USER 10001
 ENV PATH=/opt/millrace/bin:$PATH \
-    XDG_CACHE_HOME=/home/millrace/.cache
-# A quickstart leaves class archives in the cache directory. They shorten each start of a broker by a third.
-RUN export XDG_STATE_HOME=/tmp/state \
-    && millrace quickstart --brokers 1 --fixed-heap \
-    && millrace quickstart stop \
-    && rm -r /tmp/state
+    XDG_CACHE_HOME=/var/cache
+# The class archives shorten each start of a broker by a third. 'off' leaves them out, for example under emulation.
+ARG CLASS_ARCHIVES=on
+RUN [ "$CLASS_ARCHIVES" = off ] || bash /opt/millrace/docker/record-archives.sh
 VOLUME /data
 ENV MILLRACE_DATA_DIR=/data \
     MILLRACE_LOG_FORMAT=json

@@ -1,4 +1,4 @@
-# See ../README.md for the installation.
+# The guide to this chart is docs/guides/kubernetes.md.
 
 # No image is published. Build ../docker/Dockerfile, and push it to your own registry.
 image:
@@ -7,6 +7,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: [] # such as [{name: registry}]
 
+# The number of brokers. Change it with 'helm upgrade', which moves the data before it removes a broker.
 replicas: 3
 # The number of brokers that bootstrap the cluster. Never change it afterwards.
 initialVoters: 3
@@ -14,8 +15,16 @@ initialVoters: 3
 security:
   # TLS, authentication and ACLs. Without them, every client that reaches a port can read and delete everything.
   enabled: true
-  # An existing secret with ca.pem, security.conf, cert-ID.pem and key-ID.pem. Default: RELEASE-security.
+  # An existing secret; see "Use your own certificates" in the guide. By default, the chart uses RELEASE-security,
+  # and creates it with a new CA and a random password if it does not exist.
   secretName: ""
+  # The super user as which the hooks, the copier and the CLI in the pods act. Its password is the secret's
+  # admin.password. A secret without security.conf creates the user "admin".
+  adminUser: admin
+
+# Further names under which all brokers are reached, such as that of an Ingress. The brokers accept them in HTTP
+# requests, and add them to the certificates that they issue.
+extraHosts: []
 
 # A second listener, for clients outside Kubernetes, with one service for each broker. It needs security.
 external:
@@ -48,9 +57,6 @@ standby:
   # An existing secret with client.properties for the other cluster, and the files that it names. It is mounted at
   # /etc/millrace/peer.
   fromSecretName: ""
-  # With security: a super user of this cluster, and an existing secret with its password under the key "password".
-  user: admin
-  passwordSecretName: ""
   extraArgs: [] # such as [--from-cluster-id, ID]
   javaOptions: -Xmx1g
   resources:
@@ -61,8 +67,8 @@ serviceAccountName: default
 
 # Further broker settings in HOCON, such as "millrace.retention-time = 7 days".
 config: ""
-# JVM options, such as -Xmx4g. The default heap is 1 GiB with the resources below. With more, it grows to 512 MiB per
-# core, up to a quarter of the memory limit and 8 GiB.
+# The brokers' JVM options, such as -Xmx4g. The default heap is 1 GiB with the resources below. With more, it grows to
+# 512 MiB per core, up to a quarter of the memory limit and 8 GiB.
 javaOptions: ""
 
 resources:
@@ -70,7 +76,7 @@ resources:
   limits: {memory: 2Gi}
 
 storage:
-  size: 50Gi
+  size: 50Gi # To change it later, see "Enlarge the volumes" in the guide.
   className: "" # empty for the default class
 
 # No two brokers run on nodes with the same value of this label. Empty allows them to share a node.
@@ -78,6 +84,40 @@ antiAffinityTopologyKey: kubernetes.io/hostname
 nodeSelector: {}
 tolerations: []
 podAnnotations: {}
+
+# It applies to all pods. The image runs under any user id. For OpenShift, set runAsUser and fsGroup to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+
+# Additions to the brokers' pods, in Kubernetes' own format. The hook that checks the settings gets them too.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+
+# How long a deleted pod keeps running while partitions need its broker. 0 stops it at once.
+stopWaitSeconds: 60
+
+# Whether the pods only mount their volumes, without a broker. See "Run the offline tools" in the guide.
+maintenance: false
+
+# The Jobs that run before and after an upgrade, and the pod of 'helm test'.
+hooks:
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}
+    limits: {memory: 512Mi}
+  podAnnotations: {} # such as the one that turns off a service mesh's sidecar
+
+# It needs the Prometheus Operator. Also admit Prometheus in networkPolicy.http.
+serviceMonitor:
+  enabled: false
+  interval: 30s
+  labels: {}
+  # With security: an existing secret with the "username" and "password" of a user that may describe the cluster.
+  secretName: ""
 
 networkPolicy:
   enabled: true

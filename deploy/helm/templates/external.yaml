@@ -12,6 +12,8 @@ metadata:
   annotations: {{ toJson $external.annotations | replace "{id}" $id }}
 spec:
   type: {{ $external.type }}
+  # A broker can lead some partitions while it is catching up on others.
+  publishNotReadyAddresses: true
   selector:
     statefulset.kubernetes.io/pod-name: {{ $.Release.Name }}-{{ $ordinal }}
   ports:

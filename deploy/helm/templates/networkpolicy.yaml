@@ -13,12 +13,12 @@ spec:
     - from:
         - podSelector:
             matchLabels: {{ include "millrace.labels" . }}
-    {{- if .Values.standby.from }}
     - ports: [{port: 9092}]
       from:
         - podSelector:
+            matchLabels: {{ include "millrace.hookLabels" . }}
+        - podSelector:
             matchLabels: {{ include "millrace.copierLabels" . }}
-    {{- end }}
     {{- with .Values.networkPolicy.clients }}
     - ports: [{port: 9092}]
       from: {{ toJson . }}

@@ -2,7 +2,9 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}
-  labels: {{ include "millrace.labels" . }}
+  labels:
+    {{- include "millrace.labels" . | fromYaml | toYaml | nindent 4 }}
+    app.kubernetes.io/component: headless
 spec:
   clusterIP: None
   # Brokers must discover each other before they are ready, in order to bootstrap the cluster.
@@ -21,7 +23,35 @@ metadata:
   name: {{ .Release.Name }}-clients
   labels: {{ include "millrace.labels" . }}
 spec:
+  # A broker that is catching up already serves clients. After a restart of all brokers, there may be no other.
+  publishNotReadyAddresses: true
   selector: {{ include "millrace.labels" . }}
   ports:
     - {name: client, port: 9092}
-    - {name: schema-registry, port: 9192}
+---
+# The console and the schema registry. HTTP clients often do not retry, so they get only ready brokers.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-http
+  labels: {{ include "millrace.labels" . }}
+spec:
+  selector: {{ include "millrace.labels" . }}
+  ports:
+    - {name: http, port: 9192}
+{{- range $ordinal := until (int .Values.replicas) }}
+---
+# The address that a broker gives to clients. A pod's own address changes with each restart, and clients would try the
+# old one until their DNS caches expire, which takes up to a minute.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $.Release.Name }}-broker-{{ add1 $ordinal }}
+  labels: {{ include "millrace.labels" $ }}
+spec:
+  publishNotReadyAddresses: true
+  selector:
+    statefulset.kubernetes.io/pod-name: {{ $.Release.Name }}-{{ $ordinal }}
+  ports:
+    - {name: client, port: 9092}
+{{- end }}

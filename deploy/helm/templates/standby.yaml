@@ -14,20 +14,10 @@ spec:
     metadata:
       labels: {{ include "millrace.copierLabels" . }}
     spec:
-      enableServiceLinks: false
-      automountServiceAccountToken: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        fsGroup: 10001
-        seccompProfile: {type: RuntimeDefault}
-      imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
-      nodeSelector: {{ toJson .Values.nodeSelector }}
-      tolerations: {{ toJson .Values.tolerations }}
+      {{- include "millrace.podSettings" . | nindent 6 }}
       containers:
         - name: copier
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag }}"
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "millrace.containerSettings" . | nindent 10 }}
           args:
             - "standby"
             - "start"
@@ -39,18 +29,14 @@ spec:
             {{- end }}
             {{- if .Values.security.enabled }}
             - "--tls-ca=/etc/millrace/security/ca.pem"
-            - "--user={{ $standby.user }}"
-            - "--password-file=/etc/millrace/security/password"
+            - "--user={{ .Values.security.adminUser }}"
+            - "--password-file=/etc/millrace/security/admin.password"
             {{- end }}
             {{- range $standby.extraArgs }}
             - {{ quote . }}
             {{- end }}
           env:
             - {name: MILLRACE_JAVA_OPTS, value: {{ quote $standby.javaOptions }}}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           resources: {{ toJson $standby.resources }}
           volumeMounts:
             - {name: tmp, mountPath: /tmp}
@@ -67,15 +53,10 @@ spec:
         {{- end }}
         {{- if .Values.security.enabled }}
         - name: security
-          projected:
+          # The copier does not get the keys of the CA or of the brokers.
+          secret:
+            secretName: {{ include "millrace.secretName" . | quote }}
+            items: [{key: ca.pem, path: ca.pem}, {key: admin.password, path: admin.password}]
             defaultMode: 0440
-            sources:
-              # The copier does not get the keys of the brokers.
-              - secret:
-                  name: {{ .Values.security.secretName | default (printf "%s-security" .Release.Name) }}
-                  items: [{key: ca.pem, path: ca.pem}]
-              - secret:
-                  name: {{ required "With security, set standby.passwordSecretName." $standby.passwordSecretName }}
-                  items: [{key: password, path: password}]
         {{- end }}
 {{- end }}

@@ -30,6 +30,7 @@
         <include>deploy/**</include>
         <!-- The files that the documentation links to. .ci/run checks the links. -->
         <include>CONTRIBUTING.md</include>
+        <include>.ci/sandbox/README.md</include>
         <include>protocol/src/main/proto/**</include>
         <include>raft/src/main/java/io/millrace/raft/core/RaftCore.java</include>
         <include>raft/src/test/resources/scenarios/*</include>

@@ -113,7 +113,7 @@ class UnattendedRestartTest {
                     .isOne();
             Await.untilAsserted(() -> assertThat(admin(cluster, "broker list")).doesNotContain("drain"));
 
-            admin(cluster, "topic delete wide --yes");
+            admin(cluster, "topic delete wide");
             admin(cluster, "broker decommission --above 3 --keep-running");
             cluster.stop(4);
             cluster.stop(5);

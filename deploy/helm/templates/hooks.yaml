@@ -1,0 +1,61 @@
+{{- if not .Values.maintenance }}
+# Starts the new image with the new settings, so that a mistake fails the upgrade before it reaches a broker.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ .Release.Name }}-check
+  labels: {{ include "millrace.hookLabels" . }}
+  annotations:
+    {{- include "millrace.hookAnnotations" (dict "events" "pre-install,pre-upgrade,pre-rollback" "weight" 1) | nindent 4 }}
+spec:
+  backoffLimit: 0
+  activeDeadlineSeconds: 900 # ends the attempts to pull a missing image
+  ttlSecondsAfterFinished: 86400
+  template:
+    metadata:
+      labels: {{ include "millrace.hookLabels" . }}
+      annotations:
+        {{- include "millrace.brokerAnnotations" . | nindent 8 }}
+        {{- range $name, $value := .Values.hooks.podAnnotations }}
+        {{ quote $name }}: {{ quote $value }}
+        {{- end }}
+    spec:
+      {{- include "millrace.podSettings" . | nindent 6 }}
+      serviceAccountName: {{ .Values.serviceAccountName }}
+      restartPolicy: Never
+      containers:
+        - name: check
+          {{- include "millrace.containerSettings" . | nindent 10 }}
+          command: [sh, /etc/millrace/config/start.sh, --check-config]
+          env:
+            # The last broker is the one whose certificate may be missing.
+            - {name: POD_NAME, value: "{{ .Release.Name }}-{{ sub .Values.replicas 1 }}"}
+            {{- include "millrace.brokerEnv" . | nindent 12 }}
+          envFrom: {{ include "millrace.brokerEnvFrom" . }}
+          resources:
+            requests: {{ toJson .Values.hooks.resources.requests }}
+            # The valid settings depend on the heap, which follows the memory limit.
+            limits: {{ toJson .Values.resources.limits }}
+          volumeMounts:
+            {{- include "millrace.brokerMounts" . | nindent 12 }}
+      volumes:
+        - {name: data, emptyDir: {}}
+        {{- include "millrace.brokerVolumes" . | nindent 8 }}
+
+{{- /* Moves the data off the brokers that a lower replica count removes, and later unregisters them. */}}
+{{- include "millrace.cliHook" (dict "root" . "name" "drain" "events" "pre-upgrade,pre-rollback" "weight" 2
+      "script" (include "millrace.drainScript" .)) }}
+{{- include "millrace.cliHook" (dict "root" . "name" "unregister" "events" "post-upgrade,post-rollback" "weight" 1
+      "script" (include "millrace.unregisterScript" .)) }}
+
+{{- /*
+Kubernetes begins a rollout with the last pod even if an earlier one is not ready (Kubernetes issue 96218), so this hook
+waits first. The StatefulSet of chart 2.2.0 has no hash, and its brokers do not have the check.
+*/}}
+{{- $current := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- $hash := dig "metadata" "annotations" "millrace.io/pod-hash" "" $current }}
+{{- if and $hash (ne $hash (include "millrace.brokerPod" . | sha256sum)) }}
+{{- include "millrace.cliHook" (dict "root" . "name" "wait" "events" "pre-upgrade" "weight" 3
+      "script" (include "millrace.waitScript" (min $current.spec.replicas .Values.replicas))) }}
+{{- end }}
+{{- end }}
