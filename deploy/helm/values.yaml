@@ -67,8 +67,8 @@ serviceAccountName: default
 
 # Further broker settings in HOCON, such as "millrace.retention-time = 7 days".
 config: ""
-# The brokers' JVM options, such as -Xmx4g. The default heap is 1 GiB with the resources below. With more, it grows to
-# 512 MiB per core, up to a quarter of the memory limit and 8 GiB.
+# The brokers' JVM options, such as -Xmx4g. The default heap is 1 GiB with the resources below. With a memory limit
+# above 4 GiB and more than two cores, it grows to 512 MiB per core, up to a quarter of that limit and 8 GiB.
 javaOptions: ""
 
 resources:
@@ -98,7 +98,7 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
-# How long a deleted pod keeps running while partitions need its broker. 0 stops it at once.
+# How long a deleted pod keeps running until 'millrace broker can-stop' passes. 0 stops it at once.
 stopWaitSeconds: 60
 
 # Whether the pods only mount their volumes, without a broker. See "Run the offline tools" in the guide.
@@ -121,7 +121,8 @@ serviceMonitor:
 
 networkPolicy:
   enabled: true
-  # The NetworkPolicy peers that may reach the client, HTTP and external ports. An empty list admits only brokers.
+  # The NetworkPolicy peers that may reach the client, HTTP and external ports. Brokers, hooks and the copier are
+  # always admitted.
   clients: [{podSelector: {}}]
   http: [{podSelector: {}}]
   external: [{ipBlock: {cidr: 0.0.0.0/0}}]

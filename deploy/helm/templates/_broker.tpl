@@ -1,5 +1,5 @@
 {{/*
-The parts of a broker's pod that the hook "check" has too.
+The templates that a broker's pod shares with the hook "check".
 
 The start script and the settings are annotations, which the pod mounts as files. They thus belong to a revision of the
 StatefulSet: a change starts a rollout, and a pod keeps its settings until the rollout replaces it.

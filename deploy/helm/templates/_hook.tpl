@@ -61,28 +61,32 @@ spec:
 {{- end }}
 
 {{/*
-An upgrade may be the repair of a cluster that is down, so the following scripts pass if no broker responds. The
-exception is an upgrade that removes pods.
+A command that succeeds if any broker is ready. An upgrade may be the repair of a cluster that is down, so the following
+scripts do nothing in that case. Only an upgrade that removes pods fails then.
 */}}
+{{- define "millrace.isClusterUp" -}}
+timeout 5 bash -c '</dev/tcp/{{ .Release.Name }}-http.{{ .Release.Namespace }}.svc/9192'
+{{- end }}
+
 {{- define "millrace.drainScript" }}
-if millrace broker list --timeout 10s; then
+if {{ include "millrace.isClusterUp" . }}; then
   millrace broker decommission --above {{ .Values.replicas }} --keep-running
 elif getent hosts {{ .Release.Name }}-{{ .Values.replicas }}.{{ include "millrace.domain" . }}; then
-  echo "Cannot lower replicas to {{ .Values.replicas }}: the data must move first, but the cluster does not respond."
+  echo "Cannot lower replicas to {{ .Values.replicas }}: the data must move first, but no broker is ready."
   exit 1
 fi
 {{- end }}
 
 {{- define "millrace.unregisterScript" }}
-millrace broker list --timeout 10s || exit 0
+{{ include "millrace.isClusterUp" . }} || exit 0
 millrace broker decommission --above {{ .Values.replicas }}
 {{- end }}
 
-{{/* Takes the id of the broker that a rollout stops first. */}}
+{{/* Takes a dictionary with "root" and "broker", which is the broker that a rollout stops first. */}}
 {{- define "millrace.waitScript" }}
-millrace broker list --timeout 10s || exit 0
-millrace broker can-stop {{ . }} --wait=4m || {
-  echo "The rollout would make these partitions unavailable. To accept that, add --no-hooks."
+{{ include "millrace.isClusterUp" .root }} || exit 0
+millrace broker can-stop {{ .broker }} --wait=4m || {
+  echo "Broker {{ .broker }} may not stop; see above. To upgrade anyway, add --no-hooks, and do not lower replicas."
   exit 1
 }
 {{- end }}

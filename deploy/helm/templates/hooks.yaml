@@ -55,7 +55,8 @@ waits first. The StatefulSet of chart 2.2.0 has no hash, and its brokers do not 
 {{- $current := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
 {{- $hash := dig "metadata" "annotations" "millrace.io/pod-hash" "" $current }}
 {{- if and $hash (ne $hash (include "millrace.brokerPod" . | sha256sum)) }}
+{{- $first := min $current.spec.replicas .Values.replicas }}
 {{- include "millrace.cliHook" (dict "root" . "name" "wait" "events" "pre-upgrade" "weight" 3
-      "script" (include "millrace.waitScript" (min $current.spec.replicas .Values.replicas))) }}
+      "script" (include "millrace.waitScript" (dict "root" . "broker" $first))) }}
 {{- end }}
 {{- end }}

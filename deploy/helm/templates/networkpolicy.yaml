@@ -13,7 +13,7 @@ spec:
     - from:
         - podSelector:
             matchLabels: {{ include "millrace.labels" . }}
-    - ports: [{port: 9092}]
+    - ports: [{port: 9092}, {port: 9192}]
       from:
         - podSelector:
             matchLabels: {{ include "millrace.hookLabels" . }}

@@ -18,7 +18,7 @@ metadata:
 spec:
   serviceName: {{ .Release.Name }}
   replicas: {{ .Values.replicas }}
-  # A pod is ready only when its replicas have caught up, so a rollout needs no other pacing.
+  # A pod is ready only when its replicas have caught up, so a rollout waits for each broker.
   updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
   # A broker needs a majority of the metadata voters to start, so the first pod cannot become ready alone.
   podManagementPolicy: Parallel

@@ -21,7 +21,8 @@ import picocli.CommandLine.Parameters;
         description = {
             "Check whether a broker may stop now. If not, list the partitions that would become unavailable because"
                     + " their other replicas are down or behind, and exit with code 1.",
-            "Partitions with one or two replicas, and those that are already offline, only cause warnings."
+            "A partition only causes a warning if it has fewer than three replicas, is already offline, or needs all its"
+                    + " replicas for min.insync.replicas."
         },
         footer = {"", "Example:", "  millrace broker can-stop 2 --wait && systemctl restart millrace-broker"})
 final class CanStopCommand extends ClientCommand {
@@ -55,7 +56,7 @@ final class CanStopCommand extends ClientCommand {
         }
         obstacle(check).ifPresent(obstacle -> {
             throw new CliException("broker " + broker + " must not stop now: " + obstacle
-                    + "; start the brokers that are down, and wait until they are ready");
+                    + "; start any brokers that are down, and repeat the command with --wait");
         });
     }
 

@@ -28,12 +28,14 @@ final class DecommissionCommand extends ClientCommand {
     @Option(
             names = "--above",
             paramLabel = "ID",
-            description = "Remove all brokers with a higher id, if there are any, instead of named ones.")
+            description = "Remove every broker whose id is greater than ID. Use it instead of BROKER.")
     private @Nullable Integer above;
 
     @Option(
             names = "--keep-running",
-            description = "Return when the brokers may be stopped. Repeat the command without this option to finish.")
+            description =
+                    "Only drain the brokers and replace them as voters. Do not wait for them to stop. To unregister them"
+                            + " later, repeat the command without this option.")
     private boolean keepRunning;
 
     @Option(names = "--dry-run", description = "Show the planned reassignments without starting them.")
@@ -77,7 +79,10 @@ final class DecommissionCommand extends ClientCommand {
         }
     }
 
-    /** Drains all brokers together, so that no replica moves twice. If one is refused, the others are undrained. */
+    /**
+     * Starts the drain of every given broker before it waits for any, so that few replicas move to a broker that is also
+     * being removed. If one drain is refused, cancels those that this call has started.
+     */
     private void startDrains(MillraceClient client, List<Integer> brokers, List<BrokerListing> before) {
         List<Integer> started = new ArrayList<>();
         try {

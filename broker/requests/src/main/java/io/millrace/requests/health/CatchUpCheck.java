@@ -19,12 +19,12 @@ import java.util.function.Function;
  * The replicas that a broker had at its start, and that have not caught up since (docs/design/membership.md#readiness).
  * Each replica has to catch up only once, so the check ends even if the leaders are busy. Pure, and not thread-safe.
  *
- * <p>A replica has caught up when its leader lists it as in sync, and it has its own vote. The second condition protects
- * against a list from before the broker's restart.
+ * <p>A replica has caught up when its leader lists it as in sync, and it is allowed to vote. The second condition is
+ * needed because the leader's list may be older than the broker's restart.
  *
- * <p>A partition that stays without a leader must not block restarts for ever, so its replica is then excused. The
- * exception is a replica that has lost its vote while the partition has others. One of those may hold the last copy,
- * and would be the next one to lose its disk.
+ * <p>If a partition has had no leader for 30 s, its replica counts as caught up, so that it does not block restarts for
+ * ever. This does not apply if the replica is rebuilding or has failed, and the partition has other replicas. One of
+ * those may be the last copy, which the next node drain could delete.
  */
 final class CatchUpCheck {
     /** Longer than any election, also after a restart of all brokers. */
@@ -32,7 +32,7 @@ final class CatchUpCheck {
 
     private final int brokerId;
 
-    /** The replicas that have not caught up, each with the last time at which it had a leader or was checked. */
+    /** The replicas that have not caught up, each with the time at which its current wait for a leader began. */
     private final Map<ReplicaId, Long> pending = new HashMap<>();
 
     private boolean isMetadataPending = true;
@@ -55,9 +55,10 @@ final class CatchUpCheck {
     }
 
     /**
-     * Returns the replicas that may have caught up. The caller passes the status of each to {@link #onStatus}.
+     * Returns the replicas that may have caught up. The caller passes the status of each to {@link #onStatus}. This
+     * also removes deleted and reassigned replicas, and updates the wait times.
      *
-     * @param isServing whether the broker has started. Before that, it cannot tell that a partition has no leader.
+     * @param isServing whether the broker serves clients. Until then, it may not know the leaders, so no wait begins.
      */
     List<ReplicaId> candidates(
             ClusterMetadata metadata,

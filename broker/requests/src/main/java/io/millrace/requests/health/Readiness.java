@@ -7,9 +7,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The conditions that this broker must meet before it can serve clients. It also tracks whether the broker's replicas
- * have caught up since its start. Only the probe {@code /ready} waits for that, and clients are served before.
- * Thread-safe.
+ * The conditions that this broker must meet before it can serve clients. In this class, "ready" means that it serves
+ * clients. The probe {@code /ready} is stricter: it also waits until {@link #replicasBehind} is 0. Thread-safe.
  */
 public final class Readiness {
     /** A readiness condition. The constants are in the order in which they are usually met. */

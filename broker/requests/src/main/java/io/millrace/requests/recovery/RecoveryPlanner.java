@@ -31,8 +31,9 @@ final class RecoveryPlanner {
     static final long OFFSET_GAP_MAX = 1_000_000_000_000L;
 
     /**
-     * The further offsets to skip for each recovery of the metadata, which may have lost the record of an earlier gap.
-     * It covers one gap of the largest size with the records after it, or 2,000 gaps of the default size.
+     * The additional offsets to skip for each recovery of the metadata. Such a recovery can lose the metadata entry of an
+     * earlier gap, although clients have seen offsets after that gap. This value covers one gap of the largest size and
+     * the records after it, or almost 2,000 gaps of the default size.
      */
     static final long METADATA_RECOVERY_GAP = 2 * OFFSET_GAP_MAX;
 
@@ -187,6 +188,7 @@ final class RecoveryPlanner {
     /**
      * Blocks a recovery that would keep fewer records than the plan that the operator has confirmed.
      *
+     * @param endOffsetMin the end offset that the confirmed plan keeps, or 0 if there is none
      * @param uploadedEndOffset returns the end of the partition's records in the object store, or 0
      */
     static Choice requireEndOffset(Choice choice, long endOffsetMin, LongSupplier uploadedEndOffset) {

@@ -72,7 +72,10 @@ public final class RecordCopier implements AutoCloseable {
         /** Called before the copy gets a range from which compaction may have removed records. */
         void onCompacted(Partition partition);
 
-        /** Called if the copy has a record that the source lacks. Returns what the operator should do. */
+        /**
+         * Called if the copy has a record that the source lacks. A standby also stores the difference. Returns what the
+         * operator should do.
+         */
         String onDifference(Partition partition);
     }
 
@@ -180,8 +183,10 @@ public final class RecordCopier implements AutoCloseable {
     }
 
     /**
-     * Reports a difference if a copy has records in an offset gap of its source. A recovery leaves such a gap in place of
-     * the records that it has lost, and the copy may have received them before.
+     * Calls {@link Rules#onDifference} if the copy has records in a gap of the source, and continues to copy. A recovery
+     * leaves such a gap in place of the records that it has lost, and the copy may have received them before.
+     *
+     * @param until exclusive
      */
     public void compareGap(Partition partition, long from, long until) {
         LogBounds bounds = target.backups().bounds(partition.name());
@@ -194,7 +199,8 @@ public final class RecordCopier implements AutoCloseable {
         if (last.get() < 0) {
             return;
         }
-        // The source has such records itself if it was a copy with this difference, and has become the primary.
+        // After a failover, the source can be a former standby that had received these records before the recovery. It
+        // then has them too, and the two logs do not differ.
         List<StoredRecord> original = new ArrayList<>();
         source.forEachRecord(partition, last.get(), last.get() + 1, timeout, original::add);
         if (original.isEmpty()) {

@@ -213,9 +213,12 @@ final class StandbySession implements AutoCloseable {
         return problems;
     }
 
-    /** A gap is new until a complete checkpoint has stored it in the standby. */
-    private void compareNewGaps(Checkpoint state) {
-        Map<String, Topic> existing = Checkpoints.topicsOf(state);
+    /**
+     * Checks whether the standby has records in the primary's offset gaps. It skips the gaps that a complete checkpoint
+     * has already stored in the standby, because those were checked before.
+     */
+    private void compareNewGaps(Checkpoint standbyState) {
+        Map<String, Topic> existing = Checkpoints.topicsOf(standbyState);
         for (Topic topic : copied) {
             Topic copy = existing.get(topic.getName());
             for (OffsetGap gap : topic.getGapsList()) {

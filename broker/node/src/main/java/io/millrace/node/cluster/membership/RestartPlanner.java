@@ -24,7 +24,7 @@ public final class RestartPlanner {
      * the moment. All of them therefore count as members, and the smaller of the two sets counts as the group's size.
      *
      * @param topic null for the metadata group
-     * @param targetSize the size when no reassignment is in progress
+     * @param targetSize the size after the current reassignment, or the present size if there is none
      */
     record Group(
             @Nullable TopicMetadata topic,
@@ -33,7 +33,7 @@ public final class RestartPlanner {
             int size,
             int targetSize,
             int inSyncMin) {
-        /** Returns the number of members without which it keeps a majority and its {@code min.insync.replicas}. */
+        /** Returns how many members may be absent while it keeps a majority and its {@code min.insync.replicas}. */
         int spare() {
             return size - Math.max(size / 2 + 1, inSyncMin);
         }

@@ -13,9 +13,9 @@ import java.util.function.IntPredicate;
 /**
  * The effects that stopping a broker would have on its Raft groups (docs/design/membership.md#stopping-a-broker). Pure.
  *
- * <p>A group <em>blocks</em> the stop if it would lose its majority or its {@code min.insync.replicas} now, but not when
- * all its members are in sync. Waiting helps in that case. A group that suffers from every stop, or that is already
- * offline, is only reported.
+ * <p>A group <em>blocks</em> the stop if it would lose its majority or its {@code min.insync.replicas} only because other
+ * members are down or behind, or because a reassignment is in progress. Waiting can end that. A group that cannot
+ * tolerate any stop, or that is already offline, only causes a warning.
  *
  * @param isUp tests whether a broker is reachable, and has not announced that it stops
  * @param isCatchingUp tests whether some replicas of a broker have not caught up since its start

@@ -1,12 +1,12 @@
 package io.millrace.cluster.combined.client;
 
-import io.millrace.cluster.combined.model.Event;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.BatchCompression;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.scheduler.HalfMessageProducer;
 import io.millrace.client.scheduler.ScheduledMessage;
+import io.millrace.cluster.combined.model.Event;
 import io.millrace.cluster.combined.model.Event.Appended;
 import io.millrace.cluster.combined.model.Event.Decided;
 import io.millrace.cluster.combined.model.Event.Note;
