@@ -53,7 +53,8 @@ public record StopRisks(
         List<Integer> reported =
                 topic == null ? List.of() : inSync.apply(new PartitionKey(topic.id(), group.partition()));
         List<Integer> absent = group.members().stream()
-                .filter(member -> !isUp.test(member) || !isInSync(group, member, reported))
+                .filter(member ->
+                        !isUp.test(member) || !(isInSync(group, member, reported) || hasNotMovedYet(group, reported)))
                 .toList();
         if (topic != null && reported.isEmpty() && absent.size() > spareForMajority(group.size())) {
             return risk(group, false, "it is already offline");
@@ -68,7 +69,8 @@ public record StopRisks(
                     true,
                     others.isEmpty()
                             ? "its reassignment has not finished"
-                            : "its replicas on the brokers " + others + " are down or not in sync");
+                            : "its replicas on the brokers " + others + " are down or not in sync"
+                                    + (group.members().size() > group.size() ? ", and it is being reassigned" : ""));
         } else if (needsAllReplicas) {
             return risk(
                     group,
@@ -86,6 +88,24 @@ public record StopRisks(
         }
         return !isCatchingUp.test(member)
                 && (group.topic() != null || !metadata.quorum().recovering().contains(member));
+    }
+
+    /**
+     * Returns whether the replicas from before a reassignment are still the voters, and all in sync. Its new members are
+     * then learners, because the leader removes an old voter as soon as it has promoted a new one. That does not hold
+     * if the reassignment, or one that it has superseded, can enlarge the group.
+     */
+    private static boolean hasNotMovedYet(RestartPlanner.Group group, List<Integer> reported) {
+        TopicMetadata topic = group.topic();
+        if (topic == null) {
+            return false;
+        }
+        List<Integer> current = topic.replicas(group.partition());
+        return reported.containsAll(current)
+                && group.targetSize() <= current.size()
+                && topic.reassignment(group.partition()).stream()
+                        .allMatch(
+                                reassignment -> reassignment.supersededTargets().isEmpty());
     }
 
     private static int spareForMajority(int size) {

@@ -165,12 +165,16 @@ final class SimulatedMembership {
 
     static ClusterMetadata metadata(
             int size, MetadataQuorum quorum, List<List<Integer>> partitions, Map<String, String> settings) {
+        return metadata(
+                size, quorum, new TopicMetadata("topic", 1, new UUID(1, 1), 3, partitions, new TreeMap<>(settings)));
+    }
+
+    static ClusterMetadata metadata(int size, MetadataQuorum quorum, TopicMetadata topic) {
         NavigableMap<Integer, BrokerRegistration> brokers = new TreeMap<>();
         Endpoint endpoint = new Endpoint("host", 1);
         IntStream.rangeClosed(1, size)
                 .forEach(id -> brokers.put(
                         id, new BrokerRegistration(id, "directory", endpoint, endpoint, Optional.of("rack" + id % 3))));
-        var topic = new TopicMetadata("topic", 1, new UUID(1, 1), 3, partitions, new TreeMap<>(settings));
         return new ClusterMetadata(
                 Optional.empty(),
                 0,

@@ -3,11 +3,17 @@ package io.millrace.node.cluster.membership;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.metadata.MetadataQuorum;
+import io.millrace.controller.metadata.Reassignment;
+import io.millrace.controller.metadata.ReassignmentCause;
+import io.millrace.controller.metadata.TopicMetadata;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -56,6 +62,44 @@ class StopRisksTest {
         assertThat(risks).as(name).hasSize(expected.isEmpty() ? 0 : 1).allSatisfy(risk -> {
             assertThat(risk.blocks()).isEqualTo(expected.startsWith("blocks"));
             assertThat(risk.reason()).contains(expected.substring(expected.indexOf(' ') + 1));
+        });
+    }
+
+    /** The partition moves away from the brokers 4, 5 and 6, and broker 4 is to stop. */
+    @ParameterizedTest(name = "{0}")
+    @CsvSource({
+        // case, target, superseded target, in sync, down, blocks
+        "new replica is copying,       4 5 7,     '',  4 5 6, '', false",
+        "all replicas move,            7 8 9,     '',  4 5 6, '', false",
+        "new replica is down,          4 5 7,     '',  4 5 6, 7,  true",
+        "old replica lags,             4 5 7,     '',  4 6,   '', true",
+        "promoted while another lags,  4 5 7,     '',  4 6 7, '', true",
+        "promoted and now behind,      4 5 7,     '',  4 5,   '', true",
+        "growing,                      4 5 6 7 8, '',  4 5 6, '', true",
+        "cancelled growth,             4 5 6,     7 8, 4 5 6, '', true"
+    })
+    void reassignmentBlocksAStopUnlessItsNewMembersMustBeLearners(
+            String name, String target, String superseded, String inSync, String down, boolean blocks) {
+        var reassignment = new Reassignment(
+                ids("4 5 6"), Optional.of(ids(target)), ReassignmentCause.REQUESTED, 9, ids(superseded));
+        var topic = new TopicMetadata(
+                "topic",
+                1,
+                new UUID(1, 1),
+                3,
+                List.of(ids("4 5 6")),
+                new TreeMap<>(),
+                new TreeMap<>(),
+                new TreeMap<>(Map.of(0, reassignment)),
+                "");
+        var metadata = SimulatedMembership.metadata(9, MetadataQuorum.of(Set.of(1, 2, 3)), topic);
+
+        List<StopRisks.Risk> risks =
+                new StopRisks(metadata, id -> !ids(down).contains(id), id -> false, any -> ids(inSync)).of(4);
+
+        assertThat(risks).as(name).hasSize(blocks ? 1 : 0).allSatisfy(risk -> {
+            assertThat(risk.blocks()).isTrue();
+            assertThat(risk.reason()).endsWith("it is being reassigned");
         });
     }
 
