@@ -99,8 +99,9 @@ class CiScriptTest {
         Matcher stages = Pattern.compile("\n" + list + "=\\((.*)\\)").matcher(Files.readString(SCRIPT));
 
         assertThat(stages.find()).isTrue();
+        String expected = stages.group(1).replace(" containers", ""); // GitHub's runners lack cgroup v1.
         assertThat(Files.readString(Checkout.ROOT.resolve(".github/workflows/" + workflow)))
-                .contains("[" + stages.group(1).replace(" ", ", ") + "]");
+                .contains("[" + expected.replace(" ", ", ") + "]");
     }
 
     private static Result runFastStage(Path directory, String mavenCommands) throws IOException, InterruptedException {
