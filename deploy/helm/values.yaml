@@ -99,7 +99,7 @@ extraVolumes: []
 extraVolumeMounts: []
 
 # How long a deleted pod keeps running until 'millrace broker can-stop' passes. 0 stops it at once.
-stopWaitSeconds: 60
+stopWaitSeconds: 300
 
 # Whether the pods only mount their volumes, without a broker. See "Run the offline tools" in the guide.
 maintenance: false

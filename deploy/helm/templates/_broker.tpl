@@ -13,15 +13,23 @@ millrace.io/config: |
 
 {{- define "millrace.startScript" -}}
 set -eu
+trap exit TERM # Without a handler, the first process of a container ignores the signal.
 id=$((${POD_NAME##*-} + 1))
 export MILLRACE_BROKER_ID=$id
 export MILLRACE_CLUSTER_HOST=$POD_NAME.{{ include "millrace.domain" . }}
 export MILLRACE_HTTP_ADVERTISED_HOST=$MILLRACE_CLUSTER_HOST
-# Clients get the name of this broker's Service. A broker that 'kubectl scale' has added has none.
+# Clients get the name of this broker's Service. DNS may report a new Service as missing for 30 s.
 service={{ .Release.Name }}-broker-$id.{{ .Release.Namespace }}.svc
 export MILLRACE_CLIENT_ADVERTISED_HOST=$service
-[ "${1:-}" = --check-config ] || getent hosts "$service" >/dev/null ||
-  MILLRACE_CLIENT_ADVERTISED_HOST=$MILLRACE_CLUSTER_HOST
+deadline=$(($(date +%s) + 40))
+until [ "${1:-}" = --check-config ] || getent hosts "$service" >/dev/null; do
+  if [ "$(date +%s)" -ge $deadline ]; then
+    echo "Cannot resolve $service, so clients get the pod's name. Add brokers with Helm, not 'kubectl scale'." >&2
+    MILLRACE_CLIENT_ADVERTISED_HOST=$MILLRACE_CLUSTER_HOST
+    break
+  fi
+  sleep 2
+done
 {{- if .Values.external.enabled }}
 export MILLRACE_LISTENERS_EXTERNAL_PORT=19092
 export MILLRACE_LISTENERS_EXTERNAL_ADVERTISED_HOST={{ replace "{id}" "${id}" .Values.external.host | quote }}
@@ -45,6 +53,9 @@ if [ -f $secret/ca-key.pem ]; then
   ln -sf $own/broker-$id/security.conf $own
   export MILLRACE_SECURITY_TLS_CERTIFICATE=$own/broker-$id/cert.pem MILLRACE_SECURITY_TLS_KEY=$own/broker-$id/key.pem
 else
+  [ "${1:-}" != --check-config ] || for file in $(seq -f cert-%g.pem $id) $(seq -f key-%g.pem $id); do
+    [ -s "$secret/$file" ] || { echo "The secret {{ include "millrace.secretName" . }} lacks $file." >&2; exit 2; }
+  done
   ln -sf $secret/security.conf $own
   export MILLRACE_SECURITY_TLS_CERTIFICATE=$secret/cert-$id.pem MILLRACE_SECURITY_TLS_KEY=$secret/key-$id.pem
 fi
@@ -197,7 +208,15 @@ spec:
             command:
               - sh
               - -c
-              - millrace broker can-stop $((${POD_NAME##*-} + 1)) --timeout=5s --wait={{ .Values.stopWaitSeconds }}s
+              - |
+                id=$((${POD_NAME##*-} + 1))
+                millrace broker can-stop $id --timeout=5s --wait={{ .Values.stopWaitSeconds }}s >/dev/null 2>&1 &
+                # After 'helm uninstall', no broker returns. The second lookup fails only if DNS does not work.
+                while kill -0 $! 2>/dev/null; do
+                  getent hosts {{ .Release.Name }}-http.{{ .Release.Namespace }}.svc >/dev/null ||
+                    ! getent hosts kubernetes.default.svc >/dev/null || break
+                  sleep 1
+                done
       {{- end }}
       {{- end }}
   volumes:

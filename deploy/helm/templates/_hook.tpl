@@ -68,10 +68,17 @@ scripts do nothing in that case. Only an upgrade that removes pods fails then.
 timeout 5 bash -c '</dev/tcp/{{ .Release.Name }}-http.{{ .Release.Namespace }}.svc/9192'
 {{- end }}
 
+{{/*
+Without a ready broker, only DNS shows whether the count falls: the first surplus broker has a Service even if its pod
+is down, and a pod if 'kubectl scale' has added it. The lookup of the API server's name fails if DNS does not work.
+*/}}
 {{- define "millrace.drainScript" }}
 if {{ include "millrace.isClusterUp" . }}; then
-  millrace broker decommission --above {{ .Values.replicas }} --keep-running
-elif getent hosts {{ .Release.Name }}-{{ .Values.replicas }}.{{ include "millrace.domain" . }}; then
+  exec millrace broker decommission --above {{ .Values.replicas }} --keep-running
+fi
+getent hosts kubernetes.default.svc >/dev/null || { echo "Cannot find the brokers: DNS does not work."; exit 1; }
+if getent hosts {{ .Release.Name }}-broker-{{ add1 .Values.replicas }}.{{ .Release.Namespace }}.svc ||
+  getent hosts {{ .Release.Name }}-{{ .Values.replicas }}.{{ include "millrace.domain" . }}; then
   echo "Cannot lower replicas to {{ .Values.replicas }}: the data must move first, but no broker is ready."
   exit 1
 fi
@@ -82,11 +89,13 @@ fi
 millrace broker decommission --above {{ .Values.replicas }}
 {{- end }}
 
-{{/* Takes a dictionary with "root" and "broker", which is the broker that a rollout stops first. */}}
+{{/* A rollout stops the broker with the highest id first. A pod that has never started is not registered. */}}
 {{- define "millrace.waitScript" }}
-{{ include "millrace.isClusterUp" .root }} || exit 0
-millrace broker can-stop {{ .broker }} --wait=4m || {
-  echo "Broker {{ .broker }} may not stop; see above. To upgrade anyway, add --no-hooks, and do not lower replicas."
+{{ include "millrace.isClusterUp" . }} || exit 0
+millrace broker list >/tmp/brokers
+first=$(awk 'NR > 1 && $1 <= {{ .Values.replicas }} { id = $1 } END { print id }' /tmp/brokers)
+millrace broker can-stop "$first" --wait=4m || {
+  echo "Broker $first may not stop; see above, and 'If a rollout is stuck' in docs/guides/kubernetes.md."
   exit 1
 }
 {{- end }}

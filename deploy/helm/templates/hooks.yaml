@@ -28,7 +28,7 @@ spec:
           {{- include "millrace.containerSettings" . | nindent 10 }}
           command: [sh, /etc/millrace/config/start.sh, --check-config]
           env:
-            # The last broker is the one whose certificate may be missing.
+            # With the highest id, the start script knows all brokers that need a certificate.
             - {name: POD_NAME, value: "{{ .Release.Name }}-{{ sub .Values.replicas 1 }}"}
             {{- include "millrace.brokerEnv" . | nindent 12 }}
           envFrom: {{ include "millrace.brokerEnvFrom" . }}
@@ -50,13 +50,14 @@ spec:
 
 {{- /*
 Kubernetes begins a rollout with the last pod even if an earlier one is not ready (Kubernetes issue 96218), so this hook
-waits first. The StatefulSet of chart 2.2.0 has no hash, and its brokers do not have the check.
+waits first. A rollback runs the hooks that were stored with its revision, which cannot know whether the pods will
+change, so it always waits. The StatefulSet of chart 2.2.0 has no hash, and its brokers do not have the check.
 */}}
 {{- $current := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
 {{- $hash := dig "metadata" "annotations" "millrace.io/pod-hash" "" $current }}
-{{- if and $hash (ne $hash (include "millrace.brokerPod" . | sha256sum)) }}
-{{- $first := min $current.spec.replicas .Values.replicas }}
-{{- include "millrace.cliHook" (dict "root" . "name" "wait" "events" "pre-upgrade" "weight" 3
-      "script" (include "millrace.waitScript" (dict "root" . "broker" $first))) }}
-{{- end }}
+{{- $restarts := and $hash (ne $hash (include "millrace.brokerPod" . | sha256sum)) }}
+{{- include "millrace.cliHook" (dict "root" . "name" "wait" "weight" 3 "script" (include "millrace.waitScript" .)
+      "events" (ternary "pre-upgrade,pre-rollback" "pre-rollback" (not (empty $restarts)))) }}
+{{- else if lookup "v1" "Service" .Release.Namespace (printf "%s-broker-%d" .Release.Name (add1 .Values.replicas)) }}
+{{- fail "replicas cannot be lowered with maintenance=true, because the data must move first." }}
 {{- end }}
