@@ -141,6 +141,7 @@ class AuthorizationTest {
             entry("DescribeTopic", "{'name':'$T'}"),
             entry("TransferLeader", "{'topic':'$T','brokerId':9}"),
             entry("ReassignPartitions", "{'topic':{'topic':'$T','replicationFactor':1}}"),
+            entry("CheckBrokerStop", "{'brokerId':1}"),
             entry("DrainBroker", "{'brokerId':9}"),
             entry("UndrainBroker", "{'brokerId':1}"),
             entry("UnregisterBroker", "{'brokerId':9}"),
@@ -260,6 +261,7 @@ class AuthorizationTest {
                 .replace("{group}", group)
                 .replace("{id}", group)
                 .replace("{entityType}", "replica-1")
+                .replace("{broker}", "1")
                 .replace("{partition}", "0");
         String json = fill(body(rpc));
 

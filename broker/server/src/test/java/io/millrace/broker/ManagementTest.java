@@ -214,6 +214,8 @@ class ManagementTest extends SingleBrokerTestBase {
                 "readers",
                 "{id}",
                 "writer",
+                "{broker}",
+                "1",
                 "{message}",
                 topic + ":1");
         List<String> pages = openApi.operations().stream()

@@ -337,6 +337,7 @@ class CliWithBrokersTest {
                 "schema config",
                 "schema delete json",
                 "broker list",
+                "broker can-stop 1",
                 "broker config describe",
                 "broker config describe --broker 1",
                 "produce json",
@@ -371,6 +372,7 @@ class CliWithBrokersTest {
                 String page = path.getKey()
                         .replace("{entityType}", "replica-1")
                         .replace("{partition}", "0")
+                        .replace("{broker}", "1")
                         .replaceAll("\\{\\w+}", "json");
                 convention.check(page, JSON.readTree(get(1, page)));
             }
