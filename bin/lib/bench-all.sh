@@ -21,7 +21,7 @@ suite workloads 15 '--seconds 5 --warm-up 2 --first-warm-up 120' "$brief --megab
   --systems millrace-kafka,kafka --scenarios transactions
 suite queues 20 '--seconds 5 --warm-up 2 --first-warm-up 120' "$brief --megabytes 100" \
   queues --systems millrace-kafka,kafka
-suite fairness 6 '' '--seconds 1 --messages 200000' fairness
+suite fairness 12 '' '--seconds 1 --messages 200000' fairness
 suite failover 6 '--faults crash,freeze' '--faults crash' failover --seconds 20
 suite launch 1 '' '' launch
 suite restart 11 '' '--partitions 20' restart
@@ -31,7 +31,7 @@ suite delayed 6 '--seconds 12' '--seconds 1 --messages 1000' delayed
 suite tiered 5 '--megabytes 2000' '--seconds 1 --megabytes 150' tiered
 suite schemas 2 '--seconds 4' '--seconds 1' schemas
 suite delay 3 '--seconds 4' '--seconds 1' delay
-suite standby 8 '--seconds 10' '--seconds 1 --megabytes 20' standby
+suite standby 11 '--seconds 10' '--seconds 1 --megabytes 20' standby
 suite events 2 '' '--rounds 1' scenarios events
 
 usage() {

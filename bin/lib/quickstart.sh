@@ -191,7 +191,7 @@ write_config() {
   [ -z "$secure" ] || include="
 include required(file($(quoted "$(security_dir)/broker-$id/security.conf")))"
   for other in $BROKER_IDS; do seeds="$seeds, \"127.0.0.1:$(http_port "$other")\""; done
-  mkdir -p "$(broker_dir "$id")"
+  (umask 077 && mkdir -p "$(broker_dir "$id")") # It will hold records and password hashes.
   cat >"$(config_file "$id")" <<EOF
 # 'millrace quickstart' overwrites this file at each start. Edit a copy.$include
 millrace {

@@ -15,7 +15,8 @@ RUN chmod -R a+rX /opt/millrace/docker
 FROM $BASE_IMAGE
 # A new named volume inherits the owner of its mount point. /tiered is for a volume that serves as the object store.
 RUN useradd --uid 10001 --user-group --create-home millrace \
-    && install -d -o millrace -g millrace /data /tiered /var/cache/millrace
+    && install -d -o millrace -g millrace -m 750 /data \
+    && install -d -o millrace -g millrace /tiered /var/cache/millrace
 COPY --from=unpack /opt/millrace /opt/millrace
 # Kubernetes can verify runAsNonRoot only for a numeric user.
 USER 10001

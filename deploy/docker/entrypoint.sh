@@ -2,6 +2,11 @@
 # The entry point of the image. It replaces itself with the JVM, so that the broker receives signals.
 set -euo pipefail
 
+# The broker cannot change the mode of a volume that belongs to root, as in Kubernetes. Protect each file instead.
+if [ $# -eq 0 ] || [ "$1" = --dev ] || [ "$1 ${2:-}" = "broker start" ]; then
+  umask 027
+fi
+
 if [ "${1:-}" = --dev ]; then
   echo "millrace: --dev turns security off. Any client that reaches a port can read and delete all data." >&2
   export HOSTNAME

@@ -60,6 +60,8 @@ else
   export MILLRACE_SECURITY_TLS_CERTIFICATE=$secret/cert-$id.pem MILLRACE_SECURITY_TLS_KEY=$secret/key-$id.pem
 fi
 {{- end }}
+# The volume belongs to root, so the broker cannot change its mode. Protect each file instead.
+umask 027
 exec millrace broker start --config /etc/millrace/config/broker.conf "$@"
 {{- end }}
 

@@ -51,6 +51,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Help.Ansi;
 import picocli.CommandLine.Help.ColorScheme;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.UsageMessageSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.UnmatchedArgumentException;
@@ -60,6 +61,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
         name = "millrace",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
+        commandListHeading = "",
         description = "Run, use and manage Millrace, a distributed message queue.",
         footer = {
             "",
@@ -122,7 +124,7 @@ public final class MillraceCli implements Runnable {
         return named == null || name.equals("completion") ? commandLine(console) : commandLine(console, List.of(named));
     }
 
-    /** Returns the factories of the subcommands by name, in the order of the help text. */
+    /** Returns the factories of the subcommands by name. {@link GroupedCommandList} orders them in the help text. */
     static Map<String, Supplier<Object>> subcommands(Console console) {
         Map<String, Supplier<Object>> all = new LinkedHashMap<>();
         all.put("quickstart", LauncherCommands.Quickstart::new);
@@ -163,6 +165,7 @@ public final class MillraceCli implements Runnable {
         CommandLine commandLine = new CommandLine(new MillraceCli());
         subcommands.forEach(subcommand -> commandLine.addSubcommand(subcommand.get()));
         configure(commandLine);
+        commandLine.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST, new GroupedCommandList());
         return commandLine
                 .setColorScheme(new ColorScheme.Builder(Ansi.OFF).build())
                 .setUsageHelpAutoWidth(false)
@@ -198,7 +201,7 @@ public final class MillraceCli implements Runnable {
         if (!e.isUnknownOption()) {
             return subcommands.isEmpty()
                     ? "unexpected argument '" + first + "'"
-                    : "unknown command '" + first + "'" + suggestion(console, first);
+                    : "unknown command '" + first + "'" + suggestion(console, e.getCommandLine(), first);
         }
         int connectionOptions = subcommands.isEmpty() ? 0 : LeadingConnectionOptions.count(unmatched);
         if (connectionOptions == unmatched.size()) {
@@ -213,11 +216,14 @@ public final class MillraceCli implements Runnable {
     }
 
     /**
-     * Suggests the top-level command with this name, such as {@code consume} for {@code topic consume}. Picocli's own
-     * suggestions cover only the subcommands of {@code topic}.
+     * Suggests the top-level command with this name, such as {@code consume} for {@code topic consume}, or else the
+     * subcommands with a similar name.
      */
-    private static String suggestion(Console console, String name) {
-        return subcommands(console).containsKey(name) ? " (did you mean 'millrace " + name + "'?)" : "";
+    private static String suggestion(Console console, CommandLine parent, String name) {
+        List<String> commands = subcommands(console).containsKey(name)
+                ? List.of("millrace " + name)
+                : CommandSuggestions.similarTo(name, parent);
+        return commands.isEmpty() ? "" : " (did you mean '" + String.join("' or '", commands) + "'?)";
     }
 
     private static int onFailure(Console console, Exception thrown) throws Exception {

@@ -17,6 +17,7 @@ import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.metadata.TieringRules;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.placement.ClusterReassignmentPlanner;
 import io.millrace.controller.placement.Placement;
@@ -32,7 +33,6 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.SortedSet;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.function.Supplier;
@@ -73,7 +73,8 @@ final class ControllerDecisions {
         ControllerResult result = dispatch(request, metadata, live, weights);
         if (result instanceof Submit proposed) {
             Optional<String> problem = TieredReplicaLimit.validate(
-                    request, proposed.command(), metadata, configuration.activeReplicasMax());
+                            request, proposed.command(), metadata, configuration.activeReplicasMax())
+                    .or(() -> validateAllowance(request, proposed.command(), metadata));
             if (problem.isPresent()) {
                 return new Respond(new ControllerReply.InvalidRequest(problem.get()));
             }
@@ -86,6 +87,16 @@ final class ControllerDecisions {
                     replyFor(metadata.apply(index + 1, submit.command()).result(), index));
         }
         return result;
+    }
+
+    private static Optional<String> validateAllowance(
+            ControllerCommand.Request request, MetadataCommand command, ClusterMetadata metadata) {
+        if (request instanceof ControllerCommand.CreateTopic create) {
+            return create.allowance().validate(create.name(), command, metadata);
+        }
+        return request instanceof ControllerCommand.AlterTopic alter
+                ? alter.allowance().validate(alter.name(), command, metadata)
+                : Optional.empty();
     }
 
     private ControllerResult dispatch(
@@ -176,9 +187,11 @@ final class ControllerDecisions {
         if (partitions < 1 || partitions > partitionsPerTopicMax) {
             return new Respond(new ControllerReply.InvalidPartitions(partitions, partitionsPerTopicMax));
         }
+        NavigableMap<String, String> settings = TopicSetting.CATALOG.canonical(request.settings());
         try {
+            TopicSetting.CATALOG.checkNewValues(Map.of(), settings);
             tieringRules(metadata, live)
-                    .checkCreate(metadata.inheritedSettings().applyTo(request.name(), request.settings()));
+                    .checkCreate(metadata.inheritedSettings().applyTo(request.name(), settings));
         } catch (IllegalArgumentException e) {
             return new Respond(new ControllerReply.InvalidTopicSettings(String.valueOf(e.getMessage())));
         }
@@ -210,7 +223,7 @@ final class ControllerDecisions {
                 assignment.isEmpty()
                         ? place(metadata, live, weights.get(), List.of(), partitions, replicationFactor)
                         : assignment,
-                new TreeMap<>(request.settings()),
+                settings,
                 request.allowance().owner()));
     }
 
@@ -329,7 +342,8 @@ final class ControllerDecisions {
         if (problem.isPresent()) {
             return new Respond(new ControllerReply.InvalidAssignment(problem.get()));
         }
-        if (added == 0 && settings.equals(topic.settings())) {
+        String newOwner = request.allowance().newOwnerOf(topic, added > 0);
+        if (added == 0 && newOwner.isEmpty() && settings.equals(topic.settings())) {
             return new Respond(new ControllerReply.TopicAltered(topic, metadata.appliedIndex()));
         }
         NavigableSet<Integer> candidates = candidates(metadata, live, replicationFactor);
@@ -346,7 +360,7 @@ final class ControllerDecisions {
                         : assignment.isEmpty()
                                 ? place(metadata, live, weights.get(), topic.partitions(), added, replicationFactor)
                                 : assignment,
-                added == 0 ? "" : request.allowance().owner()));
+                newOwner));
     }
 
     private static ControllerResult deleteTopic(ControllerCommand.DeleteTopic request, ClusterMetadata metadata) {
@@ -461,7 +475,8 @@ final class ControllerDecisions {
         }
         return after.equals(before)
                 ? new Respond(new ControllerReply.Changed(0, metadata.appliedIndex()))
-                : new Submit(new MetadataCommand.SetBrokerSettings(metadata.controllerEpoch(), broker, overrides));
+                : new Submit(new MetadataCommand.SetBrokerSettings(
+                        metadata.controllerEpoch(), broker, after.overridesOf(broker)));
     }
 
     private Optional<String> rejectControllerSettings(Map<String, String> settings) {

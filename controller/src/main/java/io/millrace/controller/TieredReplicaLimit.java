@@ -14,7 +14,8 @@ import java.util.TreeMap;
  * in memory would never get a leader.
  *
  * <p>They may take half of a broker's active replicas. The other half is for other topics, and for the replicas of
- * brokers that are drained or lost, which the controller reassigns regardless of the limit.
+ * brokers that are drained or lost, which the controller reassigns regardless of the limit. An owner gets half of
+ * what the others leave of it.
  */
 final class TieredReplicaLimit {
     private TieredReplicaLimit() {}
@@ -29,15 +30,41 @@ final class TieredReplicaLimit {
             return Optional.empty();
         }
         int limit = activeReplicasMax / 2;
-        Map<Integer, Integer> before = countByBroker(metadata);
-        Map<Integer, Integer> after = countByBroker(
-                metadata.apply(metadata.appliedIndex() + 1, command).next());
+        ClusterMetadata next =
+                metadata.apply(metadata.appliedIndex() + 1, command).next();
+        Map<Integer, Map<String, Integer>> before = countByBrokerAndOwner(metadata);
+        return countByBrokerAndOwner(next).entrySet().stream()
+                .flatMap(
+                        broker -> problemOf(
+                                broker.getKey(),
+                                before.getOrDefault(broker.getKey(), Map.of()),
+                                broker.getValue(),
+                                limit)
+                                .stream())
+                .findFirst();
+    }
+
+    private static Optional<String> problemOf(
+            int broker, Map<String, Integer> before, Map<String, Integer> after, int limit) {
+        int total = sum(after);
+        if (total > Math.max(limit, sum(before))) {
+            return Optional.of("broker " + broker + " would have " + total + " tiered replicas; the limit is " + limit
+                    + ", which is half of passivation.active-replicas."
+                    + " Use fewer partitions, add brokers, or raise that setting together with the heap");
+        }
         return after.entrySet().stream()
-                .filter(broker -> broker.getValue() > Math.max(limit, before.getOrDefault(broker.getKey(), 0)))
+                .filter(owner -> !owner.getKey().isEmpty()
+                        && owner.getValue() > before.getOrDefault(owner.getKey(), 0)
+                        && owner.getValue() > limit - total)
                 .findFirst()
-                .map(broker -> "broker " + broker.getKey() + " would have " + broker.getValue()
-                        + " tiered replicas; the limit is " + limit + ", which is half of passivation.active-replicas."
-                        + " Use fewer partitions, add brokers, or raise that setting together with the heap");
+                .map(owner ->
+                        owner.getKey() + " would have " + owner.getValue() + " tiered replicas on broker " + broker
+                                + ", which is more than half of what other principals leave of the limit of " + limit
+                                + ". Use fewer partitions, or ask an administrator for more brokers or heap");
+    }
+
+    private static int sum(Map<String, Integer> countByOwner) {
+        return countByOwner.values().stream().mapToInt(Integer::intValue).sum();
     }
 
     private static boolean mayAddTieredReplicas(ControllerCommand.Request request, MetadataCommand command) {
@@ -51,12 +78,14 @@ final class TieredReplicaLimit {
                                 .anyMatch(to -> !to.brokers().isEmpty()));
     }
 
-    private static Map<Integer, Integer> countByBroker(ClusterMetadata metadata) {
-        Map<Integer, Integer> counts = new TreeMap<>();
+    private static Map<Integer, Map<String, Integer>> countByBrokerAndOwner(ClusterMetadata metadata) {
+        Map<Integer, Map<String, Integer>> counts = new TreeMap<>();
         for (TopicMetadata topic : metadata.topics().values()) {
             if (TieringRules.isTiered(topic)) {
                 for (int partition = 0; partition < topic.partitionCount(); partition++) {
-                    topic.targetReplicas(partition).forEach(broker -> counts.merge(broker, 1, Integer::sum));
+                    topic.targetReplicas(partition)
+                            .forEach(broker -> counts.computeIfAbsent(broker, any -> new TreeMap<>())
+                                    .merge(topic.owner(), 1, Integer::sum));
                 }
             }
         }

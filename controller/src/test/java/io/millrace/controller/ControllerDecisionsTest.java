@@ -14,7 +14,6 @@ import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.balance.SimulatedLeaders;
 import io.millrace.controller.config.ControllerSettings;
-import io.millrace.controller.config.CoordinatorCount;
 import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -28,7 +27,6 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.ReplicaWeights;
 import io.millrace.controller.quorum.MetadataCodec;
 import io.millrace.protocol.TopicName;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -39,6 +37,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -85,19 +84,6 @@ class ControllerDecisionsTest {
         var grow = TestCommands.alterTopic(payloads, Map.of(), List.of(), 4, List.of(), 1, REPLY_TO);
         assertThat(replyOf(decisions.decide(grow, metadata, live(1), () -> ReplicaWeights.UNIFORM)))
                 .isInstanceOf(ControllerReply.InvalidRequest.class);
-    }
-
-    @Test
-    void coordinatorHasTheLimitsOfItsMostCrowdedBroker() {
-        List<List<Integer>> assignment = new ArrayList<>(List.of(List.of(3, 4), List.of(3, 1)));
-        assignment.addAll(Collections.nCopies(31, List.of(1, 2)));
-        TopicMetadata topic = new TopicMetadata(TopicName.GROUPS, 1, Samples.TOPIC_UUID, 2, assignment);
-
-        assertThat(CoordinatorCount.limitFraction(topic, 0, 910L << 20)).isEqualTo(1);
-        assertThat(CoordinatorCount.limitFraction(topic, 1, 8L << 30)).isEqualTo(0.25);
-        assertThat(CoordinatorCount.limitFraction(topic, 1, 256L << 20))
-                .as("with a quarter of the usual heap")
-                .isEqualTo(0.0625);
     }
 
     private int createdPartitions(ClusterMetadata metadata, String name, int requested) {
@@ -409,6 +395,51 @@ class ControllerDecisionsTest {
         var create = new ControllerCommand.CreateTopic("new", 3, 0, List.of(), Map.of(), eve, false, 1, REPLY_TO);
         assertThat(replyOf(decisions.decide(create, expanded, live(1), () -> ReplicaWeights.UNIFORM)))
                 .isEqualTo(new ControllerReply.InvalidPartitions(3, 2));
+    }
+
+    @Test
+    void onlyAnAssignmentChangesTheOwnerOfATopic() {
+        ClusterMetadata assigned = alter(withOrders(), 0, PartitionAllowance.assignedTo("User:bob"));
+        ClusterMetadata expanded = alter(assigned, 8, new PartitionAllowance("User:eve", 100));
+        ClusterMetadata reassigned = alter(expanded, 0, PartitionAllowance.assignedTo("User:eve"));
+
+        assertThat(List.of(assigned, expanded, reassigned))
+                .extracting(metadata -> metadata.topic("orders").orElseThrow().owner())
+                .containsExactly("User:bob", "User:bob", "User:eve");
+    }
+
+    private ClusterMetadata alter(ClusterMetadata metadata, int partitions, PartitionAllowance allowance) {
+        var request = new ControllerCommand.AlterTopic(
+                "orders", Map.of(), List.of(), ListEdits.NONE, partitions, List.of(), allowance, false, 1, REPLY_TO);
+        var submit = (ControllerResult.Submit)
+                decisions.decide(request, metadata, live(1, 2, 3), () -> ReplicaWeights.UNIFORM);
+        return apply(metadata, MetadataCodec.decode(MetadataCodec.encode(submit.command())));
+    }
+
+    @Test
+    void longSettingsCountAsPartitions() {
+        var eve = new PartitionAllowance("User:eve", 5);
+        String replicas = IntStream.range(0, 2_000).mapToObj(i -> i + ":1").collect(Collectors.joining(","));
+        Map<String, String> settings = Map.of("leader.replication.throttled.replicas", replicas);
+        var create = new ControllerCommand.CreateTopic("new", 1, 1, List.of(), settings, eve, false, 1, REPLY_TO);
+
+        assertThat(replyOf(decisions.decide(create, cluster(1), live(1), () -> ReplicaWeights.UNIFORM)))
+                .asString()
+                .contains("would count as 9 partitions, but User:eve may have only 5 more");
+    }
+
+    @Test
+    void ownerGetsHalfOfTheTieredReplicasThatOthersLeave() {
+        var eve = new PartitionAllowance("User:eve", 1_000);
+        Map<String, String> tiered = Map.of("remote.storage.enable", "true");
+        var half = new ControllerCommand.CreateTopic("t", 25, 1, List.of(), tiered, eve, false, 1, REPLY_TO);
+        var more = new ControllerCommand.CreateTopic("t", 26, 1, List.of(), tiered, eve, false, 1, REPLY_TO);
+
+        assertThat(decisions.decide(half, cluster(1), live(1), () -> ReplicaWeights.UNIFORM))
+                .isInstanceOf(ControllerResult.Submit.class);
+        assertThat(replyOf(decisions.decide(more, cluster(1), live(1), () -> ReplicaWeights.UNIFORM)))
+                .asString()
+                .contains("User:eve would have 26 tiered replicas");
     }
 
     @Test

@@ -32,6 +32,7 @@ class PurityTest {
             "java.util.function",
             "java.util.stream",
             "java.util.zip", // For checksums.
+            "io.millrace.common.memory", // For constants that follow from the heap size.
             "org.jspecify..",
             "com.google.errorprone.annotations..");
 

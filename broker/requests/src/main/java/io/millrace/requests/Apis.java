@@ -11,6 +11,7 @@ import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.coordinator.transfer.PartitionReader;
+import io.millrace.node.capacity.CapacityRegistry;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.capacity.PerOwner;
 import io.millrace.node.cluster.controller.ControllerClient;
@@ -68,6 +69,7 @@ import io.millrace.requests.scheduler.ScheduleValidator;
 import io.millrace.requests.scheduler.SchedulerApi;
 import io.millrace.requests.schema.SchemaApi;
 import io.millrace.requests.security.SecurityApi;
+import io.millrace.requests.security.UsageApi;
 import io.millrace.requests.share.QueueApis;
 import io.millrace.requests.share.ShareBackend;
 import io.millrace.requests.standby.StandbyApi;
@@ -115,6 +117,7 @@ public record Apis(
         SchemaApi schemas,
         StandbyApi standby,
         SecurityApi security,
+        UsageApi usage,
         Authenticator authenticator,
         AccessControl access,
         Quotas quotas,
@@ -134,6 +137,7 @@ public record Apis(
             Optional<BrokerTls> tls,
             AccessControl access,
             Quotas quotas,
+            CapacityRegistry capacities,
             Supplier<ClusterMetadata> metadata,
             Supplier<String> metrics,
             Supplier<Optional<String>> clusterId,
@@ -188,6 +192,8 @@ public record Apis(
                 new WriteServices(
                         access,
                         backend.quotas().produce(),
+                        backend.quotas().storage(),
+                        backend.metadata(),
                         validator,
                         schemaValidator,
                         backend.transactions(),
@@ -247,7 +253,7 @@ public record Apis(
                 backend.health(),
                 settings.diskReserve(),
                 backend.disk());
-        ConsumeApi consume = new ConsumeApi(access, backend.topics(), groups, fetch, errors);
+        ConsumeApi consume = new ConsumeApi(backend.topics(), groups, fetch, errors);
         InspectionApi inspection = new InspectionApi(
                 access,
                 groups,
@@ -267,6 +273,7 @@ public record Apis(
         SecurityApi security = new SecurityApi(
                 access,
                 () -> backend.topics().metadata().security(),
+                () -> backend.topics().metadata().featureLevel(),
                 backend.controllerClient(),
                 timeouts,
                 settings.security(),
@@ -370,6 +377,7 @@ public record Apis(
                         backend.copierReports(),
                         timeouts),
                 security,
+                new UsageApi(access, settings.brokerId(), backend.quotas().storage(), backend.capacities()),
                 backend.authenticator(),
                 access,
                 backend.quotas(),

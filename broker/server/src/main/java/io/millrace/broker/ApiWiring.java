@@ -78,7 +78,10 @@ final class ApiWiring {
 
     private Apis.Backend newBackend() {
         ResponseMemoryPool responseMemory = new ResponseMemoryPool(
-                () -> node.liveSettings.get().clientListener().responseBytesMax(), node.quotas::owner);
+                () -> node.liveSettings.get().clientListener().responseBytesMax(),
+                node.quotas::owner,
+                node.connectionBytes);
+        node.quotas.chargeClientIdsTo(node.connectionBytes);
         return new Apis.Backend(
                 newAuthenticator(),
                 resources.tls(),
@@ -86,6 +89,7 @@ final class ApiWiring {
                         .metadata()
                         .role()),
                 node.quotas,
+                resources.metrics.capacities(),
                 node.metadata::current,
                 resources.metrics::scrape,
                 resources.dataDirectory::clusterId,
@@ -162,6 +166,7 @@ final class ApiWiring {
                 .filter(CapacityUsage::isLow)
                 .map(usage -> new Finding(Problem.CAPACITY_LOW, usage.name(), usage.describe()))
                 .toList());
+        checks.add(() -> StorageHealth.quotaFindings(node.quotas.storage().usages()));
         checks.add(coordinators.backgroundWork::findings);
         checks.add(() -> coordinators
                 .shares
@@ -210,6 +215,7 @@ final class ApiWiring {
                         || node.replicas.registry().isPassive(replica),
                 settings.diskReserve(),
                 node.diskReport,
+                node.storage::describeLargestOwner,
                 FileDescriptors::ofProcess,
                 resources.listeners.limits()::reached,
                 List.copyOf(checks),
@@ -224,12 +230,7 @@ final class ApiWiring {
         registry.register(apis.schemas()::backlog);
         Stream<Capacity> ofApis = Stream.of(
                 apis.responseMemory().capacity(),
-                apis.responseMemory().waitingRequests(),
-                apis.responseMemory().connectionState(),
-                apis.fetch().capacity(),
-                apis.leaderReads().capacity(),
-                apis.consume().capacity(),
-                apis.queues().streams().capacity(),
+                apis.leaderReads().capacity().join(node.connectionBytes),
                 apis.traces().capacity(),
                 apis.security().capacity(),
                 apis.admin().capacity());
@@ -258,6 +259,7 @@ final class ApiWiring {
                 lags);
         resources.metrics.registerGauges(sources);
         resources.metrics.registerTiering(node.tiering);
+        resources.metrics.registerStorage(node.quotas.storage());
         resources.metrics.registerStandby(() -> node.metadata.current().role(), copierReports);
         resources.metrics.requests().observeFilterFailures(apis.fetch()::filterFailures);
         resources.metrics.requests().observeSchemaRefusals(apis.produce()::schemaRefusals);

@@ -180,7 +180,12 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                         : new BindFailed(
                                 "millrace.client (" + settings.clientListener().address() + ")", failure));
         ManagementServer http = ManagementServer.create(
-                system, settings, backend.authenticator(), backend.access(), resources.metrics.capacities());
+                system,
+                settings,
+                backend.authenticator(),
+                backend.access(),
+                resources.listeners.clients().connections().receiveMemory(),
+                resources.listeners.requests());
         // The delay does not pass while the port is closed.
         Duration bootstrapDelay = settings.cluster().bootstrapDelay().minus(resources.earlyProbes.releasePort());
         context.pipeToSelf(

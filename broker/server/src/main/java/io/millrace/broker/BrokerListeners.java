@@ -16,7 +16,6 @@ import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.common.supervision.ComponentFailure;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.capacity.CapacityRegistry;
-import io.millrace.node.capacity.WorkBacklog;
 import io.millrace.node.cluster.ReplicationNetwork;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.LiveSettings;
@@ -27,6 +26,7 @@ import io.millrace.raft.transport.PeerConnections;
 import io.millrace.requests.Apis;
 import io.millrace.requests.health.FileDescriptors;
 import io.millrace.requests.health.Readiness;
+import io.millrace.requests.memory.RequestBudget;
 import io.millrace.requests.metrics.ClientPortMeters;
 import java.io.Closeable;
 import java.time.Duration;
@@ -37,7 +37,12 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** The listeners that the broker runs itself. Akka manages all other ports. */
-record BrokerListeners(PeerConnections peers, ClientListener clients, ConnectionLimits limits, Optional<BrokerTls> tls)
+record BrokerListeners(
+        PeerConnections peers,
+        ClientListener clients,
+        ConnectionLimits limits,
+        RequestBudget requests,
+        Optional<BrokerTls> tls)
         implements Closeable {
     /** How long requests in flight may continue after the client port is closed. */
     private static final Duration DRAIN = Duration.ofSeconds(3);
@@ -57,6 +62,7 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
                 peers,
                 new ClientListener(limits.clients(), tls.map(source -> ClientTls.create(source::newClientPortEngine))),
                 limits,
+                new RequestBudget(settings.completeRequestsBytesMax()),
                 tls);
     }
 
@@ -68,12 +74,8 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
             Readiness readiness,
             ClientPortMeters meters,
             CapacityRegistry capacities) {
-        var queues = new FrameQueue.Shared(
-                ClientDispatchers.requests(system),
-                new WorkBacklog(
-                        "unparsed_request_bytes",
-                        2 * live.get().clientListener().limits().receiveBytesMax()));
-        GrpcServer grpc = new GrpcServer(system, live, apis, readiness::isReady);
+        var queues = new FrameQueue.Shared(ClientDispatchers.requests(system), requests);
+        GrpcServer grpc = new GrpcServer(system, live, apis, requests, readiness::isReady);
         List<ClientProtocol> protocols = List.of(grpc, new KafkaProtocol(apis, live, queues, meters));
 
         registerMeters(meters, protocols);
@@ -81,7 +83,7 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
         clients.connections().registerCapacities(capacities);
         capacities.register(grpc::usage);
         capacities.register(grpc::queueUsage);
-        capacities.register(queues.backlog()::usage);
+        capacities.register(requests::usage);
         CoordinatedShutdown shutdown = CoordinatedShutdown.get(system);
         shutdown.addTask(CoordinatedShutdown.PhaseServiceUnbind(), "close-client-port", () -> {
             apis.quotas().stop();

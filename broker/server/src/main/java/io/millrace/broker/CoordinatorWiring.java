@@ -3,6 +3,7 @@ package io.millrace.broker;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.common.net.PeriodicTask;
 import io.millrace.controller.config.CoordinatorCount;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -14,8 +15,10 @@ import io.millrace.coordinator.group.state.GroupStateMachine;
 import io.millrace.coordinator.route.RouteCoordinator;
 import io.millrace.coordinator.route.RouteWorker;
 import io.millrace.coordinator.runtime.CoordinatorManager;
+import io.millrace.coordinator.runtime.CoordinatorMemory;
 import io.millrace.coordinator.runtime.CoordinatorSettings;
 import io.millrace.coordinator.runtime.CoordinatorType;
+import io.millrace.coordinator.runtime.QueueMemory;
 import io.millrace.coordinator.scheduler.PayloadStore;
 import io.millrace.coordinator.scheduler.SchedulerClient;
 import io.millrace.coordinator.scheduler.SchedulerCoordinator;
@@ -40,6 +43,8 @@ import io.millrace.coordinator.transfer.PartitionReader;
 import io.millrace.node.capacity.CapacityRegistry;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.capacity.PerOwner;
+import io.millrace.node.capacity.SchedulerMemory;
+import io.millrace.node.capacity.StateBytes;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.replicas.LocalReplicaHost;
 import io.millrace.partition.replica.api.LeaderObserved;
@@ -61,13 +66,9 @@ import org.slf4j.LoggerFactory;
  */
 final class CoordinatorWiring {
     private static final Logger LOG = LoggerFactory.getLogger(CoordinatorWiring.class);
-    private static final int GROUPS_MAX =
-            (int) Math.max(10_000, Runtime.getRuntime().maxMemory() >> 17);
+    private static final int GROUPS_MAX = (int) Math.max(10_000, HeapBudget.heapBytes() >> 17);
     private static final int GROUP_MEMBERS_MAX = 10_000;
-    private static final long GROUP_BYTES_MAX =
-            Math.max(32 << 20, Runtime.getRuntime().maxMemory() / 32);
-    private static final long SCHEMA_BYTES_MAX =
-            Math.max(32 << 20, Runtime.getRuntime().maxMemory() / 32);
+    private static final long SCHEMA_BYTES_MAX = HeapBudget.COORDINATOR_STATE.bytes() / 4;
 
     final PerOwner<GroupCoordinatorClient> groups;
     final PerOwner<TransactionCoordinatorClient> transactions;
@@ -86,6 +87,7 @@ final class CoordinatorWiring {
     private final InternalProducer producer;
     private final PerOwner<PayloadStore> payloads;
     private final BackgroundAccess access;
+    private final DeadLetterTopics deadLetters;
     private final ActorRef<CoordinatorManager.Command> manager;
     private final Set<String> topicsWithOtherCount = ConcurrentHashMap.newKeySet();
 
@@ -94,6 +96,8 @@ final class CoordinatorWiring {
         this.settings = resources.settings;
         this.node = node;
         this.metadata = node.topics::metadata;
+        this.deadLetters = new DeadLetterTopics(
+                metadata, node.controllerClient, () -> node.liveSettings.get().retention());
         this.backgroundWork =
                 new BackgroundWorkMonitoring(resources.metrics, node::compactionErrors, NodeWiring::monotonicMillis);
         this.reader = new PartitionReader(metadata, node.gateway);
@@ -164,13 +168,22 @@ final class CoordinatorWiring {
     }
 
     private CoordinatorSettings runtimeSettings() {
+        CoordinatorMemory memory = node.coordinatorMemory;
+        node.usage.addSource(memory::report);
+        node.usage.addListener(() -> memory.updateReservations(node.metadata.current(), node.usage::latest));
+        // The other half of this budget is for the records that coordinators transfer, and for their caches.
+        QueueMemory queues = new QueueMemory(HeapBudget.COORDINATOR_WORK.bytes() / 2);
+        CapacityRegistry registry = resources.metrics.capacities();
+        queues.capacities().forEach(capacity -> registry.register(capacity::usage));
         return new CoordinatorSettings(
                 node.metadata,
                 NodeWiring::monotonicMillis,
                 node.clocks::agreedMillis,
                 CoordinatorSettings.Limits.withCheckpointBytes(Math.min(
                         LocalReplicaHost.GROUPS_SEGMENT_BYTES, settings.log().segmentBytes())),
-                resources.metrics.capacities(),
+                registry,
+                memory,
+                queues,
                 backgroundWork);
     }
 
@@ -181,7 +194,7 @@ final class CoordinatorWiring {
                 settings.groupOffsetsRetention().toMillis(),
                 settings.raft().staleLeaderMillisMax(),
                 settings.groupInitialRebalanceDelay().toMillis(),
-                GROUP_BYTES_MAX);
+                StateBytes.COORDINATOR_MAX);
     }
 
     private GroupCoordinator newGroupCoordinator() {
@@ -209,11 +222,11 @@ final class CoordinatorWiring {
     private ShareCoordinator newShareCoordinator() {
         ShareMeters meters = resources.metrics.shares();
         ShareCoordinator coordinator = new ShareCoordinator(
-                ShareLimits.withTrackedMax(settings.shareTrackedMax()),
+                ShareLimits.of(settings.shareTrackedMax(), HeapBudget.COORDINATOR_STATE.bytes()),
                 settings.brokerId(),
                 node.clocks::agreedMillis,
                 meters::record);
-        coordinator.connect(metadata, reader, schemaResolver, producer, node.controllerClient, access);
+        coordinator.connect(metadata, reader, schemaResolver, producer, deadLetters, access);
         meters.registerGauges(coordinator);
         return coordinator;
     }
@@ -240,14 +253,17 @@ final class CoordinatorWiring {
                 settings.scheduling().pendingMax(),
                 settings.scheduling().cleanupInterval().toMillis(),
                 Math.min(LocalReplicaHost.PAYLOAD_SEGMENT_BYTES, settings.log().segmentBytes()));
-        SchedulerCoordinator coordinator = new SchedulerCoordinator(limits, clock, meters);
-        coordinator.connect(new SchedulerEffects(metadata, payloads, producer, node.controllerClient, backgroundWork));
+        int historyMax = SchedulerMemory.historyMax(
+                HeapBudget.heapBytes(), settings.cluster().coordinators());
+        SchedulerCoordinator coordinator = new SchedulerCoordinator(limits, historyMax, clock, meters);
+        node.usage.addSource(() -> node.storage.reportScheduled(coordinator.payloadBytes()));
+        coordinator.connect(
+                new SchedulerEffects(metadata, payloads, producer, deadLetters, node.quotas.storage(), backgroundWork));
         meters.registerPending(coordinator::pending);
         return coordinator;
     }
 
     private RouteCoordinator newRouteCoordinator() {
-        DeadLetterTopics deadLetters = new DeadLetterTopics(metadata, node.controllerClient);
         RouteCoordinator coordinator = new RouteCoordinator();
         coordinator.connect(
                 new RouteWorker(reader, schemaResolver, producer, deadLetters, access, error -> error.describe()

@@ -8,14 +8,20 @@ import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.common.dispatch.ClientDispatchers;
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.controller.Controller;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
+import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.quorum.MetadataView;
+import io.millrace.coordinator.runtime.CoordinatorMemory;
+import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.CapacityRegistry;
 import io.millrace.node.capacity.CapacityUsage;
+import io.millrace.node.cluster.UsageExchange;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.cluster.controller.LoadReporter;
 import io.millrace.node.cluster.controller.MetadataReader;
@@ -43,6 +49,7 @@ import io.millrace.node.security.authorization.AclAuthorizer;
 import io.millrace.node.security.quota.QuotaMetrics;
 import io.millrace.node.security.quota.QuotaScheduler;
 import io.millrace.node.security.quota.Quotas;
+import io.millrace.node.security.quota.StorageMeter;
 import io.millrace.node.storage.DiskMonitor;
 import io.millrace.node.storage.DiskReport;
 import io.millrace.partition.hosting.ReplicaContext;
@@ -102,6 +109,13 @@ final class NodeWiring {
     final OpenLogs openLogs;
     final OrphanedReplicaCleaner orphans;
     final ClusterClock clocks = new ClusterClock(System::currentTimeMillis, NodeWiring::monotonicMillis);
+    final UsageExchange usage = new UsageExchange();
+
+    /** The pool for streams and sessions. The connections themselves have the other half of the budget. */
+    final Capacity connectionBytes = new Capacity("connection_bytes", HeapBudget.CONNECTIONS.bytes() / 2);
+
+    final CoordinatorMemory coordinatorMemory;
+
     final CacheBudget caches;
     final CompactionScheduler compaction;
     final BrokerTiering tiering;
@@ -110,6 +124,7 @@ final class NodeWiring {
     final PartitionGateway gateway;
     final InspectionService inspection;
     final Quotas quotas;
+    final StorageMeter storage;
     final ProducerIdManager producerIds;
     final MetadataReader metadataReader;
     final ActorRef<ControllerCommand> controller;
@@ -129,6 +144,7 @@ final class NodeWiring {
         this.context = context;
         this.resources = resources;
         this.settings = resources.settings;
+        this.coordinatorMemory = new CoordinatorMemory(HeapBudget.COORDINATOR_STATE.bytes(), settings.brokerId());
         this.metadata = resources.metadata;
         this.liveness = resources.liveness;
         this.tiering = resources.tiering;
@@ -143,10 +159,8 @@ final class NodeWiring {
         this.orphans =
                 new OrphanedReplicaCleaner(resources.dataDirectory.path(), settings.brokerId(), metadata, openLogs);
         this.caches = new CacheBudget(settings.cache());
-        this.producerMemory = new ProducerMemory(settings.producerStateBytes(), settings.producerStateAgeMillisMin());
-        context.spawn(
-                ProducerMemoryMonitor.create(settings.brokerId(), producerMemory, NodeWiring::monotonicMillis),
-                "producer-memory");
+        this.producerMemory = new ProducerMemory(
+                settings.producerStateBytes(), settings.producerStateAgeMillisMin(), this::ownerOfProducerState);
         this.compaction = new CompactionScheduler(
                 settings.compaction(),
                 () -> settings.diskReserve().compactionBytes(diskReport.state().freeBytes()),
@@ -173,7 +187,11 @@ final class NodeWiring {
                         context.spawn(ReassignmentReporter.create(metadata, controller), "reassignment-reporter"),
                         orphans,
                         this::cleanupCheck,
-                        resources.journalListener.incomplete()),
+                        resources.journalListener.incomplete(),
+                        () -> resources.listeners.clients().connections().heapBytes()
+                                + connectionBytes.used()
+                                + coordinatorMemory.usedBytes()
+                                + producerMemory.usedBytes()),
                 resources.dataDirectory,
                 liveness,
                 resources.listeners.peers(),
@@ -181,10 +199,18 @@ final class NodeWiring {
                 this::replicaContext);
 
         leaders.setOpener(replicas::open);
+        context.spawn(
+                ProducerMemoryMonitor.create(
+                        settings.brokerId(), producerMemory, replicas.registry()::evict, NodeWiring::monotonicMillis),
+                "producer-memory");
         startScrubber();
         this.gateway = startGateway();
         this.inspection = startInspection();
         this.quotas = createQuotas();
+        this.storage = new StorageMeter(settings.brokerId(), metadata::current, usage::latest);
+        usage.addSource(() -> storage.reportReplicas(replicas.registry()::forEachSize));
+        usage.addListener(
+                () -> quotas.storage().update(storage.replicaBytes(), storage.scheduledBytes(liveness::isAlive)));
 
         this.producerIds = new ProducerIdManager(system, replicas.metadataReplica(), metadata, settings.brokerId());
         this.metadataReader = new MetadataReader(system, replicas.metadataReplica(), metadata);
@@ -234,6 +260,8 @@ final class NodeWiring {
         PeerMessaging.of(context.getSystem()).start();
         replicas.metadataReplica().tell(ReplicaMessage.Open.INSTANCE);
         startLoadReporter();
+        context.spawn(
+                usage.behavior(() -> metadata.current().featureLevel() >= FeatureRange.OWNERSHIP_LEVEL), "owner-usage");
     }
 
     /** Starts to join the Akka cluster, unless that has begun. It runs on Akka's own threads, away from all data. */
@@ -340,7 +368,7 @@ final class NodeWiring {
         return new PartitionGateway(
                 routers,
                 NodeWiring::monotonicMillis,
-                () -> liveSettings.get().clientListener().pendingBytesMax(),
+                () -> liveSettings.get().clientListener().pendingBytesMax() - quotas.delayedBytes(),
                 () -> liveSettings.get().clientListener().pendingRequestsMax(),
                 resources.metrics.requests(),
                 startTracer(),
@@ -376,8 +404,7 @@ final class NodeWiring {
         return new Quotas(
                 () -> metadata.current().security().quotas(),
                 authorizer(metadata::current)::isSuperUser,
-                () -> Math.max(
-                        liveSettings.get().clientListener().pendingBytesMax() / 2, 2L * settings.requestBytesMax()),
+                this::delayedBytesMax,
                 QuotaScheduler.system(ClientDispatchers.requests(context.getSystem())),
                 new QuotaMetrics(
                         meters::recordProduceThrottle,
@@ -387,13 +414,32 @@ final class NodeWiring {
                         meters::recordConnectionOverQuota));
     }
 
+    /** Admitted writes and the requests that wait for a quota share client.pending-bytes. */
+    private long delayedBytesMax() {
+        long total = liveSettings.get().clientListener().pendingBytesMax();
+        return Math.min(Math.max(total / 2, settings.requestBytesMax()), total - gateway.admittedBytes());
+    }
+
+    /** Brokers of 2.2.0 know only one share for all topics. */
+    private String ownerOfProducerState(String topic) {
+        ClusterMetadata current = metadata.current();
+        return current.featureLevel() < FeatureRange.OWNERSHIP_LEVEL
+                ? ""
+                : current.topic(topic).map(TopicMetadata::owner).orElse("");
+    }
+
     private void registerCapacities() {
         CapacityRegistry registry = resources.metrics.capacities();
+        registry.register(connectionBytes::usage);
+        coordinatorMemory.pools().forEach(pool -> registry.register(pool::usage));
         registry.register(controllerClient::usage);
         registry.register(inspection::usage);
         registry.register(replicas.registry()::usage);
-        registry.register(() -> new CapacityUsage(
-                "producer_state_bytes", producerMemory.usedBytes(), producerMemory.budgetBytes(), "", 0));
+        registry.register(() -> CapacityUsage.ofEvictable(
+                "producer_state_bytes",
+                producerMemory.usedBytes(),
+                producerMemory.budgetBytes(),
+                producerMemory.bytesByOwner()));
         registry.register(() -> PartitionShares.of(metadata.current()).usage());
         gateway.capacities().forEach(capacity -> registry.register(capacity::usage));
     }

@@ -128,6 +128,9 @@ final class AnyRequestClient {
                     public void onClose(Status status, Metadata trailers) {
                         if (status.isOk()) {
                             responses.add("completed");
+                        } else if (status.getCode() == Status.Code.UNAVAILABLE
+                                && trailers.keys().isEmpty()) {
+                            responses.add("reason: CONNECTION_LOST " + status);
                         } else if (status.getCode() != Status.Code.CANCELLED) {
                             var error = SingleBrokerTestBase.errorOf(status.asRuntimeException(trailers));
                             responses.add("reason: " + error.reason() + " " + status.getDescription());

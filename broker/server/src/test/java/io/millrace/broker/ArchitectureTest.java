@@ -157,6 +157,10 @@ class ArchitectureTest {
                         "io.millrace.common", "io.millrace.raft", "io.millrace.partition", "io.millrace.controller"));
     }
 
+    @ArchTest
+    static final ArchRule MEMORY_LIMITS_FOLLOW_FROM_THE_HEAP_BUDGETS =
+            noClasses().should().callMethod(Runtime.class, "maxMemory").because("HeapBudget divides the heap");
+
     /** The simulation and the offline tools run this code without an actor system. */
     @ArchTest
     static final ArchRule TIERING_USES_NO_ACTORS = noClasses()

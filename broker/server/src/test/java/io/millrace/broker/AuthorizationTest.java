@@ -58,6 +58,8 @@ class AuthorizationTest {
     private static final String ACLS = "{'acls':[{'principal':'User:$U','operation':'READ','resourceType':'CLUSTER'}]}";
 
     private static final String SCHEMA = "{'subject':'$G','schema':{'type':'PROTOBUF','text':'message M {}'}}";
+    private static final String NAME_AND_EXPIRE =
+            "{'group':'$G','settings':{'dead.letter.topic':'$T-letters','dead.letter.copy':'true','ttl.ms':'1'}}";
     private static final String BY_ID = "{'transactionalId':'$G'}";
     private static final String IN_TRANSACTION = "{'transaction':$X,";
 
@@ -195,7 +197,10 @@ class AuthorizationTest {
     static void start(@TempDir Path directory) throws Exception {
         table = PermissionsTable.read();
         auditFile = directory.resolve("audit.log");
-        broker = TestBroker.startSecure(directory, Map.of("millrace.security.audit-file", auditFile.toString()));
+        // After receive-timeout, the broker closes the connection of the anonymous client, which can fail a request.
+        broker = TestBroker.startSecure(
+                directory,
+                Map.of("millrace.security.audit-file", auditFile.toString(), "millrace.client.receive-timeout", "1h"));
         admin = client(TestBroker.ADMIN, TestBroker.ADMIN_PASSWORD);
         alice = client("alice", PASSWORD);
         anonymous = new AnyRequestClient(broker, Optional.empty(), Optional.empty());
@@ -399,6 +404,80 @@ class AuthorizationTest {
                 .doesNotContain("time to live");
         grant(read);
         assertThat(alice.send("TraceMessage", request)).contains("FOUND").doesNotContain(group, "dlq");
+    }
+
+    @Test
+    void deadLettersWaitWhileTheUserThatNamedTheirTopicMayNotWriteIt() throws Exception {
+        Acl write = allow(WRITE, Resource.topic(prepareNamedDeadLetters("unwritable")));
+        Acl alter = allow(ALTER_CONFIGS, Resource.group(group));
+        Acl read = allow(READ, Resource.topic(topic));
+
+        grant(alter, read);
+        assertThat(alice.send("AlterShareGroup", fill(NAME_AND_EXPIRE))).contains(DENIED, "WRITE");
+        grant(alter, read, write);
+        assertThat(reason(alice.send("AlterShareGroup", fill(NAME_AND_EXPIRE)))).isEmpty();
+        grant(alter, read);
+
+        assertDeadLetterWaitsFor("User:alice lacks WRITE", read, write);
+    }
+
+    @Test
+    void namedDeadLetterTopicRevealsNoRecordsWithoutTheRightToRead() throws Exception {
+        Acl target = allow(ALL, Resource.topic(prepareNamedDeadLetters("unreadable")));
+        grant(allow(ALTER_CONFIGS, Resource.group(group)), target);
+
+        // The group has no topic yet, so only the write can be refused. A super user does not lend its rights.
+        assertThat(reason(alice.send("AlterShareGroup", fill(NAME_AND_EXPIRE)))).isEmpty();
+        prepare("AlterShareGroup", fill("{'group':'$G','settings':{'lease.ms':'5000'}}"));
+        prepare("Receive", fill(body("Receive")));
+        for (String change : List.of(NAME_AND_EXPIRE, "{'group':'$G','settings':{'ttl.ms':'2'}}")) {
+            assertThat(alice.send("AlterShareGroup", fill(change)))
+                    .contains(DENIED, "READ")
+                    .doesNotContain(topic);
+        }
+
+        assertDeadLetterWaitsFor("User:alice lacks READ", target, allow(READ, Resource.topic(topic)));
+    }
+
+    /** Creates a source topic, and returns the name of a new topic that accepts dead letters. */
+    private String prepareNamedDeadLetters(String source) throws Exception {
+        topic = source;
+        prepare("CreateTopic", fill(body("CreateTopic")));
+        prepare(
+                "CreateTopic",
+                fill("{'name':'$T-letters','partitions':1,'replicationFactor':1,"
+                        + "'settings':{'errors.deadletterqueue.group.enable':'true'}}"));
+        return topic + "-letters";
+    }
+
+    private void assertDeadLetterWaitsFor(String denial, Acl... rights) throws Exception {
+        String fetch = fill("{'topic':'$T-letters'}");
+        prepare("Produce", fill("{'topic':'$T','records':{'records':[{'value':'Zmlyc3Q=','timestampMillis':1}]}}"));
+        prepare("Receive", fill(body("Receive")));
+
+        Await.until("the write is refused", () -> admin.send("ListStalledWrites", "{}"), it -> it.contains(denial));
+        assertThat(admin.send("Fetch", fetch)).doesNotContain("first");
+
+        grant(rights);
+        Await.until("the dead letter is written", () -> admin.send("Fetch", fetch), it -> it.contains("first"));
+    }
+
+    @Test
+    void validationOfPayloadsNeedsTheRightToDescribeItsSubjects() throws Exception {
+        topic = "validated";
+        String create = fill("{'name':'$T','partitions':1,'settings':{'value.schema.validation':'payload '}}");
+        String any = fill("{'name':'$T','settings':{'schema.validation.subjects':'any'}}");
+        Acl own = allow(ALL, Resource.topic(topic));
+
+        grant(own);
+        assertThat(alice.send("CreateTopic", create)).contains(DENIED, "validated-value");
+        grant(own, allow(DESCRIBE, Resource.subject("validated-value")));
+        assertThat(reason(alice.send("CreateTopic", create))).isEmpty();
+        assertThat(alice.send("AlterTopic", any)).contains(DENIED, "SUBJECT");
+        grant(own, allow(DESCRIBE, Resource.subject("*")));
+        assertThat(reason(alice.send("AlterTopic", any))).isEmpty();
+        grant(own);
+        assertThat(reason(alice.send("AlterTopic", any))).as("a repeated value").isEmpty();
     }
 
     @Test

@@ -59,7 +59,8 @@ class BrokerFairShareTest {
             assertThat(bob.isAccepted()).isTrue();
         }
         assertThat(broker.http("/api/v1/health").body()).contains("connections_per_address", "User:mallory");
-        assertThat(broker.http("/metrics").body()).contains("grpc_calls", "response_bytes", "consume_streams");
+        assertThat(broker.http("/metrics").body())
+                .contains("grpc_calls", "response_bytes", "connection_bytes", "request_bytes");
         for (RawGrpcStream connection : held) {
             connection.close();
         }

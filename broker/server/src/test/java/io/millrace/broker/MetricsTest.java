@@ -4,11 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.millrace.protocol.v1.AlterQuotaRequest;
+import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.PartitionCommit;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.requests.metrics.PrometheusText;
 import io.millrace.requests.metrics.PrometheusText.Family;
 import io.millrace.testing.Await;
@@ -186,5 +189,19 @@ class MetricsTest extends SingleBrokerTestBase {
                         .build());
         String lag = "millrace_group_lag_records{group=\"lagging\",topic=\"" + topic + "\"} 1.0";
         Await.until("the lag is sampled", () -> broker.http("/metrics").body().contains(lag));
+
+        admin.alterTopic(AlterTopicRequest.newBuilder()
+                .setName(topic)
+                .setOwner("User:eve")
+                .build());
+        var unusedQuota = SecurityServiceGrpc.newBlockingStub(broker.channel())
+                .alterQuota(AlterQuotaRequest.newBuilder()
+                        .setPrincipal("User:eve")
+                        .setStorageBytes(1_000_000)
+                        .build());
+        Await.untilAsserted(() -> assertThat(broker.http("/metrics").body())
+                .contains(
+                        "millrace_owner_storage_quota_bytes{principal=\"User:eve\"} 1000000",
+                        "millrace_owner_capacity_used{capacity=\"partitions\",principal=\"User:eve\"}"));
     }
 }

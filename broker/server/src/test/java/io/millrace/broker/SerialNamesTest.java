@@ -52,7 +52,7 @@ class SerialNamesTest {
             controller.on-behalf-of controller-reply.not-authorized controller.change-role controller.set-offset-gaps
             controller.declare-broker-lost controller.stop-partitions controller.recover-partitions
             recovery.survey recovery.surveyed
-            partition.seal partition.fenced partition.producer-state-full producer-memory.share
+            partition.seal partition.fenced partition.producer-state-full owner-usage.report producer-memory.share
             """;
 
     private static final ActorTestKit KIT =

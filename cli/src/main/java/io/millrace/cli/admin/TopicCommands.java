@@ -1,6 +1,7 @@
 package io.millrace.cli.admin;
 
 import io.millrace.cli.records.TrimCommand;
+import io.millrace.cli.security.PrincipalConverter;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.JsonObject;
@@ -16,12 +17,14 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.ByteSize;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.security.Principal;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -159,6 +162,14 @@ public final class TopicCommands implements Runnable {
                 description = "Set a topic setting. Can be repeated. The settings are listed below.")
         private Map<String, String> settings = new LinkedHashMap<>();
 
+        @Option(
+                names = "--owner",
+                paramLabel = "User:NAME",
+                converter = PrincipalConverter.class,
+                description = "The user whose storage quota and fair shares the topic counts towards. Needs ALTER on"
+                        + " the cluster. Default: you, unless you are a super user.")
+        private @Nullable Principal owner;
+
         @Option(names = "--if-not-exists", description = "Do not fail if a topic already exists; leave it unchanged.")
         private boolean ifNotExists;
 
@@ -202,7 +213,8 @@ public final class TopicCommands implements Runnable {
                     List.copyOf(parseAssignment(this, assign).values());
             int replicaCount = replicationFactor == null ? Admin.REPLICATION_FACTOR_DEFAULT : replicationFactor;
             int count = partitions != null ? partitions : assignment.isEmpty() ? USE_DEFAULT : assignment.size();
-            NewTopic newTopic = new NewTopic(topic, count, replicaCount, assignment, settings);
+            NewTopic newTopic =
+                    new NewTopic(topic, count, replicaCount, assignment, settings, Optional.ofNullable(owner));
             try {
                 TopicDescription created =
                         awaitLeaders(this, client, client.admin().createTopic(newTopic, LEADER_WAIT));
@@ -347,7 +359,7 @@ public final class TopicCommands implements Runnable {
             }
             String settings = formatSettings(topic.configs());
             return topic.name() + " (id " + topic.id() + ", uuid " + topic.uuid() + "), replication factor "
-                    + replicationFactor(topic) + "\n"
+                    + replicationFactor(topic) + formatOwner(topic) + "\n"
                     + (settings.isEmpty() ? "" : settings + "\n")
                     + table
                     + topic.remoteUrl()
@@ -403,7 +415,7 @@ public final class TopicCommands implements Runnable {
     @Command(
             name = "alter",
             mixinStandardHelpOptions = true,
-            description = "Change a topic's settings or add partitions. No restart is needed.",
+            description = "Change a topic's settings or owner, or add partitions. No restart is needed.",
             footer = SETTINGS_HELP)
     static final class Alter extends ClientCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -432,6 +444,14 @@ public final class TopicCommands implements Runnable {
         @Option(names = "--assign", paramLabel = "PARTITION=BROKERS", description = ReplicaAssignmentParser.DESCRIPTION)
         private List<String> assign = List.of();
 
+        @Option(
+                names = "--owner",
+                paramLabel = "User:NAME",
+                converter = PrincipalConverter.class,
+                description = "The user whose storage quota and fair shares the topic counts towards. Needs ALTER on"
+                        + " the cluster.")
+        private @Nullable Principal owner;
+
         @Option(names = "--json", description = "Print the topic as JSON.")
         private boolean json;
 
@@ -447,8 +467,9 @@ public final class TopicCommands implements Runnable {
             if (settings.isEmpty()
                     && reset.isEmpty()
                     && partitions == null
+                    && owner == null
                     && parseAssignment(this, assign).isEmpty()) {
-                throw usageError("nothing to change: use --config, --reset, --partitions or --assign");
+                throw usageError("nothing to change: use --config, --reset, --partitions, --assign or --owner");
             }
         }
 
@@ -461,14 +482,15 @@ public final class TopicCommands implements Runnable {
                     settings,
                     reset,
                     partitions == null ? assignedCount : partitions,
-                    List.copyOf(assignment.values()));
+                    List.copyOf(assignment.values()),
+                    Optional.ofNullable(owner));
             TopicDescription altered = awaitLeaders(this, client, client.admin().alterTopic(change, LEADER_WAIT));
             console.print(
                     json
                             ? toJson(altered).line()
                             : "altered " + topic + ": "
                                     + Text.count(altered.partitions().size(), "partition", "partitions") + ", "
-                                    + formatSettings(altered.configs()) + "\n");
+                                    + formatSettings(altered.configs()) + formatOwner(altered) + "\n");
             console.warn(altered.warnings());
         }
     }
@@ -585,6 +607,10 @@ public final class TopicCommands implements Runnable {
         return settings.entrySet().stream()
                 .map(setting -> setting.getKey() + "=" + setting.getValue())
                 .collect(Collectors.joining(", "));
+    }
+
+    private static String formatOwner(TopicDescription topic) {
+        return topic.owner().map(owner -> ", owner " + owner).orElse("");
     }
 
     private static JsonObject toJson(TopicDescription topic) {

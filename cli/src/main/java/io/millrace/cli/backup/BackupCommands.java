@@ -122,9 +122,15 @@ public final class BackupCommands extends CommandGroup {
         void transfer(MillraceClient client, TransferProgress progress) {
             try (BackupDirectory directory = BackupDirectory.at(location)) {
                 Duration pause = allowPartialTransactions ? Duration.ZERO : commitPause;
-                int point = new BackupRun(client, directory, console, progress, pause).run();
+                BackupRun run = new BackupRun(client, directory, console, progress, pause);
+                int point = run.run();
                 console.report("created restore point " + point + " in " + directory.url() + "; copied "
                         + progress.total() + "\n");
+                if (!run.failedTopics().isEmpty()) {
+                    throw new CliException("restore point " + point + " lacks the topics "
+                            + String.join(", ", run.failedTopics())
+                            + ", but has all others. Fix the causes, and repeat the command");
+                }
             } catch (IOException e) {
                 throw new CliException("cannot write the backup: " + reason(e)
                         + ". Earlier restore points are unchanged. Fix the cause, and repeat the command to resume");

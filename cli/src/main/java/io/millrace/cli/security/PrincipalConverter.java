@@ -5,7 +5,7 @@ import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
 /** A converter for {@code User:NAME}, or for a name without a colon. */
-final class PrincipalConverter implements ITypeConverter<Principal> {
+public final class PrincipalConverter implements ITypeConverter<Principal> {
     @Override
     public Principal convert(String text) {
         try {

@@ -32,18 +32,19 @@ import picocli.CommandLine.TypeConversionException;
         name = "quota",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description = "Limit the rates and the connections of users and client ids, on each broker.")
+        description = "Limit the rates, connections and storage of users and client ids, and show their usage.")
 public final class QuotaCommands extends CommandGroup {
     public static CommandLine commandLine(Console console) {
         return new CommandLine(new QuotaCommands())
                 .addSubcommand(new SetLimits(console))
                 .addSubcommand(new Remove(console))
-                .addSubcommand(new ListAll(console));
+                .addSubcommand(new ListAll(console))
+                .addSubcommand(new UsageCommand(console));
     }
 
     private static String table(Map<QuotaEntity, Quota> quotas) {
-        Table table =
-                new Table("PRINCIPAL", "CLIENT-ID", "PRODUCE", "FETCH", "CONNECTIONS", "REQUEST-TIME", "MUTATIONS");
+        Table table = new Table(
+                "PRINCIPAL", "CLIENT-ID", "PRODUCE", "FETCH", "CONNECTIONS", "REQUEST-TIME", "MUTATIONS", "STORAGE");
         quotas.forEach((entity, quota) -> table.row(
                 entity.principal().isEmpty() ? "-" : entity.principal(),
                 entity.hasClientId() ? entity.clientId() : "-",
@@ -55,6 +56,9 @@ public final class QuotaCommands extends CommandGroup {
                         : "-",
                 quota.controllerMutationRate().isPresent()
                         ? quota.controllerMutationRate().getAsDouble() + "/s"
+                        : "-",
+                quota.storageBytes().isPresent()
+                        ? ByteSize.format(quota.storageBytes().getAsLong())
                         : "-"));
         return table.toString();
     }
@@ -102,12 +106,13 @@ public final class QuotaCommands extends CommandGroup {
             name = "set",
             mixinStandardHelpOptions = true,
             description = "Set the limits of a user or a client id. Limits that you omit stay unchanged. A"
-                    + " client that exceeds a rate is slowed down.",
+                    + " client that exceeds a rate is slowed down. All limits except --storage apply on each broker.",
             footer = {
                 "",
                 "Examples:",
                 "  millrace quota set alice --produce 10MiB --fetch 50MiB",
                 "  millrace quota set 'User:*' --connections 100",
+                "  millrace quota set alice --storage 10GiB",
                 "  millrace quota set --client-id importer --request-percentage 50"
             })
     static final class SetLimits extends ChangeCommand {
@@ -144,6 +149,14 @@ public final class QuotaCommands extends CommandGroup {
                 description = "Partitions that Kafka requests create or delete per second.")
         private @Nullable Double mutations;
 
+        @Option(
+                names = "--storage",
+                paramLabel = "SIZE",
+                converter = RateConverter.class,
+                description = "Disk space of the topics that the user owns, with all replicas, in the whole cluster."
+                        + " Above it, writes to these topics fail.")
+        private @Nullable Long storage;
+
         SetLimits(Console console) {
             super(console);
         }
@@ -158,7 +171,8 @@ public final class QuotaCommands extends CommandGroup {
                 throw usageError("--connections is " + connections + ", but must be at least 1");
             }
             if (change().equals(Quota.NONE)) {
-                throw usageError("expected --produce, --fetch, --connections, --request-percentage or --mutation-rate");
+                throw usageError(
+                        "expected --produce, --fetch, --connections, --request-percentage, --mutation-rate or --storage");
             }
         }
 
@@ -169,7 +183,8 @@ public final class QuotaCommands extends CommandGroup {
                     fetch == null ? OptionalLong.empty() : OptionalLong.of(fetch),
                     connections == null ? OptionalInt.empty() : OptionalInt.of(connections),
                     percentage == null ? OptionalDouble.empty() : OptionalDouble.of(percentage),
-                    mutations == null ? OptionalDouble.empty() : OptionalDouble.of(mutations));
+                    mutations == null ? OptionalDouble.empty() : OptionalDouble.of(mutations),
+                    storage == null ? OptionalLong.empty() : OptionalLong.of(storage));
         }
     }
 
@@ -194,19 +209,23 @@ public final class QuotaCommands extends CommandGroup {
         @Option(names = "--mutation-rate", description = "Remove the limit on created and deleted partitions.")
         private boolean mutations;
 
+        @Option(names = "--storage", description = "Remove the limit on disk space.")
+        private boolean storage;
+
         Remove(Console console) {
             super(console);
         }
 
         @Override
         Quota change() {
-            boolean all = !produce && !fetch && !connections && !percentage && !mutations;
+            boolean all = !produce && !fetch && !connections && !percentage && !mutations && !storage;
             return new Quota(
                     all || produce ? OptionalLong.of(0) : OptionalLong.empty(),
                     all || fetch ? OptionalLong.of(0) : OptionalLong.empty(),
                     all || connections ? OptionalInt.of(0) : OptionalInt.empty(),
                     all || percentage ? OptionalDouble.of(0) : OptionalDouble.empty(),
-                    all || mutations ? OptionalDouble.of(0) : OptionalDouble.empty());
+                    all || mutations ? OptionalDouble.of(0) : OptionalDouble.empty(),
+                    all || storage ? OptionalLong.of(0) : OptionalLong.empty());
         }
     }
 
@@ -239,13 +258,13 @@ public final class QuotaCommands extends CommandGroup {
     /** A converter for sizes with the units of the broker's settings: K and KiB are 1,024 bytes, and KB is 1,000. */
     public static final class RateConverter implements ITypeConverter<Long> {
         private static final Pattern RATE =
-                Pattern.compile("([0-9]{1,12}(?:\\.[0-9]{1,3})?) ?(?:([kmg])(ib|b)?|b)?(?:/s)?");
+                Pattern.compile("([0-9]{1,12}(?:\\.[0-9]{1,3})?) ?(?:([kmgt])(ib|b)?|b)?(?:/s)?");
 
         @Override
         public Long convert(String text) {
             Matcher rate = RATE.matcher(text.toLowerCase(Locale.ROOT));
             if (rate.matches()) {
-                int exponent = rate.group(2) == null ? 0 : "kmg".indexOf(rate.group(2)) + 1;
+                int exponent = rate.group(2) == null ? 0 : "kmgt".indexOf(rate.group(2)) + 1;
                 double bytes =
                         Double.parseDouble(rate.group(1)) * Math.pow("b".equals(rate.group(3)) ? 1000 : 1024, exponent);
                 if (bytes >= 1 && bytes < Long.MAX_VALUE) {

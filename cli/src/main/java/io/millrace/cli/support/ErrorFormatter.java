@@ -67,6 +67,7 @@ public final class ErrorFormatter {
             case NOT_AUTHORIZED -> "see 'millrace whoami', and find the deciding rule with 'millrace acl check'";
             case SECURITY_DISABLED -> "see 'millrace security init --help', or try 'millrace quickstart --secure'";
             case QUOTA_EXCEEDED -> "see 'millrace quota list'";
+            case STORAGE_QUOTA_EXCEEDED -> "see 'millrace quota usage'";
             case UNKNOWN_USER -> "list the users with 'millrace user list'";
             case USER_ALREADY_EXISTS -> "change it with 'millrace user alter'";
             case LAST_SUPER_USER -> "see 'millrace user alter --help'";

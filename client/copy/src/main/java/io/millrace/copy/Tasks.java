@@ -4,6 +4,7 @@ import com.google.common.util.concurrent.ThreadFactoryBuilder;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import java.util.Collection;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -11,6 +12,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import org.apache.kafka.common.errors.RetriableException;
 
@@ -40,8 +42,37 @@ public final class Tasks {
         } catch (InterruptedException e) {
             throw interrupted();
         } catch (ExecutionException e) {
-            throw e.getCause() instanceof RuntimeException cause ? cause : new IllegalStateException(e);
+            throw causeOf(e);
         }
+    }
+
+    /**
+     * Like {@link #await(Future)}, but throws a {@link CopyException} with a message at a deadline.
+     *
+     * @param deadlineMillis a time of {@link #nowMillis}
+     */
+    public static <T> T await(Future<T> future, long deadlineMillis, String timeoutMessage) {
+        try {
+            return future.get(deadlineMillis - nowMillis(), TimeUnit.MILLISECONDS);
+        } catch (TimeoutException e) {
+            throw new CopyException(timeoutMessage);
+        } catch (InterruptedException e) {
+            throw interrupted();
+        } catch (ExecutionException e) {
+            throw causeOf(e);
+        }
+    }
+
+    private static RuntimeException causeOf(ExecutionException e) {
+        return e.getCause() instanceof RuntimeException cause ? cause : new IllegalStateException(e);
+    }
+
+    /** Returns the text for a warning about an optional step that has failed. After an interrupt, it throws instead. */
+    public static String causeUnlessInterrupted(RuntimeException failure) {
+        if (Thread.currentThread().isInterrupted()) {
+            throw failure;
+        }
+        return Objects.requireNonNullElse(failure.getMessage(), failure.toString());
     }
 
     private static CopyException interrupted() {

@@ -61,7 +61,7 @@ class StaleTopicsTest {
     void restoreRefusesATopicThatWasJustCreated(@TempDir Path path) throws IOException {
         cluster.freezeLookupsOf("orders");
         cluster.createTopic("orders", 1);
-        var saved = new SavedTopic("orders", new UUID(0, 1), 1, Map.of(), List.of(), List.of(), Map.of(), 0);
+        var saved = new SavedTopic("orders", new UUID(0, 1), 1, Map.of(), List.of(), List.of(), Map.of(), 0, "");
 
         try (BackupDirectory directory = BackupDirectory.at(path.toString())) {
             var run = new RestoreRun(

@@ -4,7 +4,6 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.TopicName;
 import java.util.Set;
-import java.util.stream.IntStream;
 
 /**
  * The rules for the number of coordinators of a kind (docs/design/coordinators.md#the-coordinator-runtime). That number
@@ -12,13 +11,9 @@ import java.util.stream.IntStream;
  * is created.
  */
 public final class CoordinatorCount {
-    /** The limits of a coordinator are sized for this many on one broker. */
     public static final int DEFAULT = 8;
 
     public static final int MAX = 128;
-
-    /** The heap for which the limits of one coordinator of each kind are sized. */
-    private static final long HEAP_BYTES_PER_COORDINATOR = 128 << 20;
 
     /** The topics that the setting applies to. */
     public static final Set<String> TOPICS = Set.of(
@@ -39,21 +34,5 @@ public final class CoordinatorCount {
                         .map(TopicMetadata::partitionCount)
                         .orElse(configured)
                 : configured;
-    }
-
-    /**
-     * Returns the fraction of its memory limits that a coordinator may use. The fractions of a broker's replicas add up
-     * to at most {@link #DEFAULT}, and to less if the heap is below 1 GiB. Followers count too, because a failover must
-     * be able to load the existing state.
-     */
-    public static double limitFraction(TopicMetadata topic, int partition, long heapBytes) {
-        // Rounded up, because some collectors report up to a ninth less than -Xmx.
-        long affordable = Math.min(DEFAULT, (heapBytes - 1) / HEAP_BYTES_PER_COORDINATOR + 1);
-        long mostReplicas = topic.replicas(partition).stream()
-                .mapToLong(broker -> IntStream.range(0, topic.partitionCount())
-                        .filter(other -> topic.replicas(other).contains(broker))
-                        .count())
-                .reduce(affordable, Math::max);
-        return (double) affordable / mostReplicas;
     }
 }

@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 
 /**
  * The broker settings that are changed at runtime. Keys are relative to {@code millrace}, and values are stored as
- * given. The brokers define which settings exist and what they mean.
+ * given, except that the defaults for topics are canonical. The brokers define which settings exist and what they mean.
  *
  * @param byBroker the overrides of each broker, and the cluster-wide ones under {@link #ALL}; a broker's own overrides
  *     take precedence
@@ -27,7 +27,9 @@ public record DynamicSettings(NavigableMap<Integer, NavigableMap<String, String>
         NavigableMap<Integer, NavigableMap<String, String>> copy = new TreeMap<>();
         byBroker.forEach((broker, settings) -> {
             if (!settings.isEmpty()) {
-                copy.put(broker, Collections.unmodifiableNavigableMap(new TreeMap<>(settings)));
+                NavigableMap<String, String> canonical = new TreeMap<>(settings);
+                canonical.replaceAll(InheritedSettings::canonical);
+                copy.put(broker, Collections.unmodifiableNavigableMap(canonical));
             }
         });
         byBroker = Collections.unmodifiableNavigableMap(copy);

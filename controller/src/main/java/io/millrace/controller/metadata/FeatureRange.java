@@ -13,15 +13,23 @@ public record FeatureRange(int min, int max) {
     /** The level from which partitions can be recovered while the cluster runs. */
     private static final int PARTITION_RECOVERY_LEVEL = 5;
 
+    /** The level from which brokers report the usage of owners to each other, and store more about them. */
+    public static final int OWNERSHIP_LEVEL = 5;
+
     /** The levels that this build supports. */
     public static final FeatureRange SUPPORTED = new FeatureRange(4, 5);
 
     /** Returns why a cluster at this level cannot recover partitions, or empty if it can. */
     public static Optional<String> refusalOfRecovery(int level) {
-        return level >= PARTITION_RECOVERY_LEVEL
+        return refusal("a recovery", PARTITION_RECOVERY_LEVEL, level);
+    }
+
+    /** Returns why a cluster at {@code level} lacks a feature, or empty if it has it. */
+    public static Optional<String> refusal(String feature, int needed, int level) {
+        return level >= needed
                 ? Optional.empty()
-                : Optional.of("the cluster has feature level " + level + ", but a recovery needs level "
-                        + PARTITION_RECOVERY_LEVEL + "; run 'millrace cluster features upgrade'");
+                : Optional.of("the cluster has feature level " + level + ", but " + feature + " needs level " + needed
+                        + "; run 'millrace cluster features upgrade'");
     }
 
     public boolean contains(int level) {

@@ -40,6 +40,11 @@ public record InheritedSettings(NavigableMap<String, String> values) {
         return new InheritedSettings(values);
     }
 
+    /** Returns the stored form of a dynamic setting. Those that are not defaults for topics keep their units. */
+    static String canonical(String key, String value) {
+        return key.startsWith(PREFIX) ? TopicSetting.CATALOG.canonical(key.substring(PREFIX.length()), value) : value;
+    }
+
     static InheritedSettings of(DynamicSettings settings) {
         return of(settings.overridesOf(OptionalInt.empty()));
     }
@@ -48,7 +53,7 @@ public record InheritedSettings(NavigableMap<String, String> values) {
     public NavigableMap<String, String> applyTo(String topic, Map<String, String> overrides) {
         NavigableMap<String, String> all = new TreeMap<>(TopicName.isInternal(topic) ? Map.of() : values);
         if (TopicName.deadLetterSource(topic).isPresent()
-                || Boolean.parseBoolean(overrides.get(TopicSetting.DEAD_LETTER_TARGET.name()))) {
+                || TopicSetting.isEnabled(TopicSetting.DEAD_LETTER_TARGET, overrides)) {
             all.remove(TopicSetting.CLEANUP_POLICY.name()); // compaction would drop dead letters
         }
         if (overrides.containsKey(TopicSetting.MESSAGE_TIMESTAMP_DIFFERENCE_MAX_MS.name())) {

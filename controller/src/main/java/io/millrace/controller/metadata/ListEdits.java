@@ -2,12 +2,10 @@ package io.millrace.controller.metadata;
 
 import io.millrace.controller.setting.Setting;
 import io.millrace.controller.setting.SettingType;
-import java.util.Arrays;
-import java.util.LinkedHashSet;
+import io.millrace.controller.setting.TextType;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -32,20 +30,12 @@ public record ListEdits(Map<String, String> append, Map<String, String> subtract
             if (setting.type().kind() != SettingType.Kind.LIST) {
                 throw new IllegalArgumentException("cannot edit the elements of " + name + ", which is not a list");
             }
-            Set<String> elements =
-                    elements(current.getOrDefault(name, setting.defaultText().orElseThrow()));
-            elements.addAll(elements(append.getOrDefault(name, "")));
-            elements.removeAll(elements(subtract.getOrDefault(name, "")));
+            Set<String> elements = TextType.elements(
+                    current.getOrDefault(name, setting.defaultText().orElseThrow()));
+            elements.addAll(TextType.elements(append.getOrDefault(name, "")));
+            elements.removeAll(TextType.elements(subtract.getOrDefault(name, "")));
             all.put(name, String.join(",", elements));
         });
         return all;
-    }
-
-    /** Returns the distinct elements of a comma-separated list, in order. The set can be modified. */
-    static Set<String> elements(String list) {
-        return Arrays.stream(list.split(","))
-                .map(String::strip)
-                .filter(element -> !element.isEmpty())
-                .collect(Collectors.toCollection(LinkedHashSet::new));
     }
 }

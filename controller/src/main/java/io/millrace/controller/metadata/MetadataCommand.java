@@ -46,7 +46,8 @@ public sealed interface MetadataCommand {
      *
      * @param uuid a random id chosen by the controller
      * @param assignment the brokers for each partition, in order, the preferred leader first
-     * @param settings the topic's overrides, as parsed by {@link TopicSettings}
+     * @param settings the topic's overrides, as parsed by {@link TopicSettings}. The constructor makes them canonical,
+     *     because release 2.2.0 has logged them as they were written.
      */
     record CreateTopic(
             long epoch,
@@ -59,7 +60,7 @@ public sealed interface MetadataCommand {
             implements MetadataCommand {
         public CreateTopic {
             assignment = assignment.stream().map(List::copyOf).toList();
-            settings = Collections.unmodifiableNavigableMap(new TreeMap<>(settings));
+            settings = Collections.unmodifiableNavigableMap(TopicSetting.CATALOG.canonical(settings));
         }
     }
 
@@ -67,7 +68,7 @@ public sealed interface MetadataCommand {
      * Changes a topic's settings or adds partitions.
      *
      * @param topicId guards against a topic recreated under the same name
-     * @param settings the complete new set of overrides
+     * @param settings the complete new set of overrides, which the constructor makes canonical
      * @param added the brokers for each appended partition, in order, the preferred leader first
      * @param owner the new owner, or empty to keep the current one
      */
@@ -80,7 +81,7 @@ public sealed interface MetadataCommand {
             String owner)
             implements MetadataCommand {
         public AlterTopic {
-            settings = Collections.unmodifiableNavigableMap(new TreeMap<>(settings));
+            settings = Collections.unmodifiableNavigableMap(TopicSetting.CATALOG.canonical(settings));
             added = added.stream().map(List::copyOf).toList();
         }
     }

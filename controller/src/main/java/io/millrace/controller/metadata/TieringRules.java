@@ -19,8 +19,7 @@ public record TieringRules(Set<Integer> brokersWithoutStore, Map<Setting<?>, Lon
 
     /** Returns whether a topic with these overrides is tiered. */
     public static boolean enablesTiering(Map<String, String> overrides) {
-        String value = overrides.get(TopicSetting.REMOTE_STORAGE_ENABLE.name());
-        return value != null && Boolean.parseBoolean(value.strip());
+        return TopicSetting.isEnabled(TopicSetting.REMOTE_STORAGE_ENABLE, overrides);
     }
 
     /** @throws IllegalArgumentException if a new topic cannot have these overrides; the message is for the user */

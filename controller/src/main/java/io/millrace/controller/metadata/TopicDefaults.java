@@ -16,10 +16,11 @@ import java.util.TreeMap;
  */
 public record TopicDefaults(long flushIntervalMillis, PlainRecordCompression compression, boolean deduplication) {
     /**
-     * Returns the requested settings plus the defaults that they do not override. Invalid settings are passed through,
+     * Returns the canonical settings plus the defaults that they do not override. Invalid settings are passed through,
      * for the controller to reject.
      */
-    public Map<String, String> applyTo(Map<String, String> requested) {
+    public Map<String, String> applyTo(Map<String, String> written) {
+        Map<String, String> requested = TopicSetting.CATALOG.canonical(written);
         Map<String, String> settings = new TreeMap<>(requested);
         boolean asksForFlush = requested.containsKey(TopicSetting.FLUSH_MESSAGES.name())
                 || requested.containsKey(TopicSetting.FLUSH_MS.name());

@@ -29,10 +29,10 @@ import org.jspecify.annotations.Nullable;
  * @param replicationFactor the replica count that all partitions last had in common; see
  *     {@link #effectiveReplicationFactor}
  * @param partitions the replicas of each partition, in order, the preferred leader first
- * @param settings the overrides as given; {@link TopicSettings} parses them
+ * @param settings the overrides in canonical form; {@link TopicSettings} parses them
  * @param expansions for each expansion, the first added partition and the index of the log entry that added it
  * @param reassignments the latest reassignment of each partition that has ever had one, by partition number
- * @param owner the principal whose fair share the partitions count for, or empty
+ * @param owner the principal whose storage quota and fair shares the topic counts towards, or empty
  * @param gaps the offset gaps of the partitions that have any, by partition number
  * @param recoveries the state of the partitions that have ever been stopped for a recovery, by partition number
  * @param effectiveSettings the overrides with the {@link InheritedSettings}. It is not stored, and is complete only in

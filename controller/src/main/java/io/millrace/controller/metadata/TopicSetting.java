@@ -14,9 +14,11 @@ import static io.millrace.controller.setting.TextType.oneOf;
 import io.millrace.controller.setting.Setting;
 import io.millrace.controller.setting.SettingCatalog;
 import io.millrace.controller.setting.SettingType;
+import io.millrace.controller.setting.TextType;
 import io.millrace.protocol.record.CompressionTypes;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -297,13 +299,13 @@ public final class TopicSetting {
         noEffect(
                 "leader.replication.throttled.replicas",
                 null,
-                listOf("PARTITION:BROKER pairs, or *", "[0-9]+:[0-9]+|\\*"),
+                throttledReplicas(),
                 "",
                 "use the broker's reassignment.throttle.");
         noEffect(
                 "follower.replication.throttled.replicas",
                 null,
-                listOf("PARTITION:BROKER pairs, or *", "[0-9]+:[0-9]+|\\*"),
+                throttledReplicas(),
                 "",
                 "use the broker's reassignment.throttle.");
         noEffect("message.downconversion.enable", null, BOOLEAN, null, "Kafka 4.0 removed this setting.");
@@ -314,6 +316,12 @@ public final class TopicSetting {
     public static final SettingCatalog CATALOG = new SettingCatalog("topic", DEFINED);
 
     private TopicSetting() {}
+
+    /** Returns whether overrides turn on a setting that is off by default. It parses no other setting. */
+    static boolean isEnabled(Setting<Boolean> setting, Map<String, String> overrides) {
+        String text = overrides.get(setting.name());
+        return text != null && CATALOG.canonical(setting.name(), text).equals("true");
+    }
 
     private static <T> Setting<T> define(
             String name, @Nullable String alias, SettingType<T> type, @Nullable String byDefault, String description) {
@@ -328,6 +336,13 @@ public final class TopicSetting {
     private static <T> Setting<T> add(Setting<T> setting) {
         DEFINED.add(setting);
         return setting;
+    }
+
+    /** The value is the text itself, because a list of its thousands of elements would be ten times as large. */
+    private static TextType<String> throttledReplicas() {
+        TextType<List<String>> list = listOf("PARTITION:BROKER pairs, or *", "[0-9]+:[0-9]+|\\*");
+        return TextType.of(
+                list.kind(), list.expected(), text -> list.parser().apply(text).map(valid -> text));
     }
 
     private static CompressionTypes codecs(String text) {

@@ -32,6 +32,7 @@ import static io.millrace.controller.setting.TextType.UNLIMITED;
 import io.millrace.controller.setting.Setting;
 import io.millrace.controller.setting.SettingType;
 import io.millrace.controller.setting.SettingValues;
+import io.millrace.controller.setting.TextType;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionTypes;
@@ -124,18 +125,20 @@ public final class TopicSettings {
     }
 
     /**
-     * Returns a topic's overrides after a change. Switching away from the interval policy also removes
+     * Returns a topic's canonical overrides after a change. Switching away from the interval policy also removes
      * flush.interval.ms.
      *
      * @param before the current overrides
-     * @param set the overrides to add or change
+     * @param requested the overrides to add or change
      * @param reset the overrides to remove
      * @throws IllegalArgumentException if a setting is unknown, invalid, or both set and reset; the message is meant
      *     for the user
      */
     public static NavigableMap<String, String> altered(
-            Map<String, String> before, Map<String, String> set, Collection<String> reset) {
-        NavigableMap<String, String> after = new TreeMap<>(before);
+            Map<String, String> before, Map<String, String> requested, Collection<String> reset) {
+        NavigableMap<String, String> after = TopicSetting.CATALOG.canonical(before);
+        Map<String, String> set = TopicSetting.CATALOG.canonical(requested);
+        TopicSetting.CATALOG.checkNewValues(after, set);
         for (String name : reset) {
             if (set.containsKey(name)) {
                 throw new IllegalArgumentException(name + " cannot be both set and reset");
@@ -143,7 +146,7 @@ public final class TopicSettings {
             after.remove(TopicSetting.CATALOG.named(name).name());
         }
         if (reset.contains(FLUSH_POLICY.name())
-                || !set.getOrDefault(FLUSH_POLICY.name(), INTERVAL).strip().equals(INTERVAL)) {
+                || !set.getOrDefault(FLUSH_POLICY.name(), INTERVAL).equals(INTERVAL)) {
             after.remove(FLUSH_INTERVAL_MS.name());
         }
         if (OFF.equals(set.get(DEDUPLICATION_WINDOW_MS.name()))) {
@@ -404,7 +407,7 @@ public final class TopicSettings {
     private String kafkaForm(Setting<?> setting, String canonical) {
         String text = written.getOrDefault(setting.name(), canonical).strip();
         if (setting.type().kind() == SettingType.Kind.LIST) {
-            return String.join(",", ListEdits.elements(text));
+            return String.join(",", TextType.elements(text));
         } else if (setting.type().kind() != SettingType.Kind.LONG) {
             return canonical;
         }

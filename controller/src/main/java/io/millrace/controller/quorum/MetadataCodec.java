@@ -19,6 +19,7 @@ import com.fasterxml.jackson.databind.annotation.JsonAppend;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.node.TextNode;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -26,6 +27,7 @@ import io.millrace.controller.metadata.ListenerEndpoint;
 import io.millrace.controller.metadata.MemberDecisions;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.QuotaEntity;
 import io.millrace.protocol.standby.ClusterRole;
@@ -37,6 +39,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalDouble;
+import java.util.OptionalLong;
 import java.util.stream.Collectors;
 
 /**
@@ -144,7 +147,7 @@ public final class MetadataCodec {
         List<ListenerEndpoint> listeners();
     }
 
-    /** The mix-in that omits the absent request and mutation limits of a quota. */
+    /** The mix-in that omits the absent request, mutation and storage limits of a quota. */
     @SuppressWarnings("UnusedMethod")
     private interface OptionalLimits {
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
@@ -152,12 +155,16 @@ public final class MetadataCodec {
 
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
         OptionalDouble controllerMutationRate();
+
+        @JsonInclude(JsonInclude.Include.NON_EMPTY)
+        OptionalLong storageBytes();
     }
 
     private static void addAbsentLimits(JsonNode node) {
         if (node instanceof ObjectNode quota) {
             quota.putIfAbsent("requestPercentage", quota.nullNode());
             quota.putIfAbsent("controllerMutationRate", quota.nullNode());
+            quota.putIfAbsent("storageBytes", quota.nullNode());
         }
     }
 
@@ -276,7 +283,17 @@ public final class MetadataCodec {
                 fields.putIfAbsent("gaps", JSON.createObjectNode());
                 fields.putIfAbsent("recoveries", JSON.createObjectNode());
             }
+            makeCanonical(topic.path("settings"));
             topics.putPOJO(name, JSON.treeToValue(topic, TopicMetadata.class));
+        }
+    }
+
+    /** Release 2.2.0 has stored a topic's settings as they were written, with any amount of padding. */
+    private static void makeCanonical(JsonNode settings) {
+        for (Map.Entry<String, JsonNode> setting : settings.properties()) {
+            if (setting.getValue() instanceof TextNode text) {
+                setting.setValue(new TextNode(TopicSetting.CATALOG.canonical(setting.getKey(), text.textValue())));
+            }
         }
     }
 

@@ -20,7 +20,7 @@ public interface SettingType<T> {
     /** @throws IllegalArgumentException if the value is invalid; the message can follow the setting's name */
     T parse(String text);
 
-    /** Returns the canonical form of a value. */
+    /** Returns the canonical form of a value. {@link SettingCatalog#canonical} returns the form that is stored. */
     String format(T value);
 
     /** Validates a value and returns its canonical form. */

@@ -1,13 +1,16 @@
 package io.millrace.controller.setting;
 
 import java.util.Arrays;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -81,6 +84,14 @@ public record TextType<T>(
         };
         return new TextType<>(
                 Kind.LIST, "a comma-separated list of " + description, parser, list -> String.join(",", list));
+    }
+
+    /** Returns the distinct elements of a comma-separated list, in order. The set can be modified. */
+    public static Set<String> elements(String list) {
+        return Arrays.stream(list.split(","))
+                .map(String::strip)
+                .filter(element -> !element.isEmpty())
+                .collect(Collectors.toCollection(LinkedHashSet::new));
     }
 
     /** Converts each valid value. The function may refuse one with an {@link IllegalArgumentException}. */

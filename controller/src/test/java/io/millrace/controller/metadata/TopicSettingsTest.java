@@ -224,4 +224,13 @@ class TopicSettingsTest {
                 .map(setting -> setting.split("="))
                 .collect(Collectors.toMap(parts -> parts[0], parts -> parts[1]));
     }
+
+    @Test
+    void paddingDoesNotChangeTheEffectOfAChange() {
+        var before = Map.of("deduplication.window.records", "5", "segment.ms", "01 ");
+
+        assertThat(TopicSettings.altered(
+                        before, Map.of("deduplication.window.ms", "off" + " ".repeat(32_000)), List.of()))
+                .isEqualTo(Map.of("deduplication.window.ms", "off", "segment.ms", "1"));
+    }
 }

@@ -8,11 +8,13 @@ import io.millrace.controller.SecuritySamples;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.DynamicSettings;
 import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.SecurityChange;
 import io.millrace.controller.metadata.SecurityMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.User;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.security.Acl;
@@ -358,5 +360,34 @@ class MetadataCodecTest {
         assertThat(MetadataCodec.decodeState(MetadataCodec.encodeState(standby)).role())
                 .isEqualTo(standby.role())
                 .isNotEqualTo(initial.role());
+    }
+
+    @Test
+    void paddedSettingsOfAnEarlierReleaseAreLoadedInCanonicalForm() {
+        var settings = new TreeMap<>(Map.of("segment.ms", "4711"));
+        var defaults = new TreeMap<>(Map.of("topic.segment.ms", "4711"));
+        for (MetadataCommand command : List.of(
+                Samples.createTopic(5, "logs", 1, List.of(List.of(1)), settings),
+                new MetadataCommand.AlterTopic(5, "logs", 17, settings, List.of(), ""))) {
+            assertThat(MetadataCodec.fromJson(MetadataCodec.toJson(command).replace("4711", " 04711 ")))
+                    .isEqualTo(command);
+        }
+        var topic = new TopicMetadata("logs", 1, new UUID(0, 1), 1, List.of(List.of(1)), settings);
+        var state = new ClusterMetadata(
+                Optional.empty(),
+                0,
+                OptionalInt.empty(),
+                new TreeMap<>(),
+                new TreeSet<>(),
+                new TreeMap<>(Map.of("logs", topic)),
+                1);
+        Payload encoded = MetadataCodec.encodeState(state);
+        String padded = new String(encoded.array(), encoded.arrayOffset(), encoded.sizeBytes(), StandardCharsets.UTF_8)
+                .replace("4711", " 04711 ");
+
+        assertThat(MetadataCodec.decodeState(Payload.wrap(padded.getBytes(StandardCharsets.UTF_8))))
+                .isEqualTo(state);
+        assertThat(DynamicSettings.NONE.with(OptionalInt.empty(), new TreeMap<>(Map.of("topic.segment.ms", " 04711 "))))
+                .isEqualTo(DynamicSettings.NONE.with(OptionalInt.empty(), defaults));
     }
 }

@@ -178,7 +178,7 @@ class TieredPartitionTest {
         group.await(() -> assertThat(group.remote(group.leader).problem()).contains("the store is down"));
 
         assertThat(group.fetch(group.leader, 0, COMMITTED))
-                .isEqualTo(new PartitionReply.RemoteReadFailed(1, false, "the store is down"));
+                .isEqualTo(new PartitionReply.RemoteReadFailed(1, false, "the store is down", 20));
         awaitRecords(group, group.leader, 20);
         assertThat(group.read(full, 20, COMMITTED)).isEqualTo(group.written.subList(20, 40));
 

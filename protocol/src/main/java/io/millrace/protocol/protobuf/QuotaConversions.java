@@ -31,6 +31,7 @@ public final class QuotaConversions {
         change.connections().ifPresent(request::setConnections);
         change.requestPercentage().ifPresent(request::setRequestPercentage);
         change.controllerMutationRate().ifPresent(request::setControllerMutationRate);
+        change.storageBytes().ifPresent(request::setStorageBytes);
         return request.build();
     }
 
@@ -66,7 +67,8 @@ public final class QuotaConversions {
                 it.hasRequestPercentage() ? OptionalDouble.of(it.getRequestPercentage()) : OptionalDouble.empty(),
                 it.hasControllerMutationRate()
                         ? OptionalDouble.of(it.getControllerMutationRate())
-                        : OptionalDouble.empty());
+                        : OptionalDouble.empty(),
+                it.hasStorageBytes() ? OptionalLong.of(it.getStorageBytes()) : OptionalLong.empty());
     }
 
     /** A listing and a request have the same fields. */

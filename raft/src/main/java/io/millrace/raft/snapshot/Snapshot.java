@@ -1,5 +1,6 @@
 package io.millrace.raft.snapshot;
 
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.raft.membership.Configuration;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.Payload;
@@ -32,7 +33,6 @@ public record Snapshot(LogPosition position, long nextOffset, Configuration conf
     }
 
     private static int partOfHeap(int divisor) {
-        return (int)
-                Math.max(STATE_BYTES_MAX, Math.min(1 << 30, Runtime.getRuntime().maxMemory() / divisor));
+        return (int) Math.max(STATE_BYTES_MAX, Math.min(1 << 30, HeapBudget.heapBytes() / divisor));
     }
 }

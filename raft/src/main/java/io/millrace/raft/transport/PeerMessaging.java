@@ -13,6 +13,7 @@ import akka.serialization.Serialization;
 import akka.serialization.SerializationExtension;
 import akka.serialization.Serializer;
 import akka.serialization.Serializers;
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.raft.routing.ReservedAddresses;
 import java.io.NotSerializableException;
@@ -42,8 +43,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class PeerMessaging extends ActorRefResolver {
     /** The bytes that may wait for one broker before {@link #tryTell} refuses large messages. */
-    public static final long WINDOW_BYTES =
-            Math.min(32L << 20, Runtime.getRuntime().maxMemory() / 16);
+    public static final long WINDOW_BYTES = Math.min(32L << 20, HeapBudget.REPLICATION_SEND.bytes() / 2);
 
     private static final int SMALL_MESSAGE_BYTES = 4 * 1024;
 

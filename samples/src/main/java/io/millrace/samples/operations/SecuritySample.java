@@ -1,6 +1,9 @@
 package io.millrace.samples.operations;
 
 import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.TopicChange;
+import io.millrace.client.admin.TopicDescription;
+import io.millrace.client.admin.UsageReport;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
@@ -11,6 +14,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.Resource;
 import io.millrace.samples.Sample;
 import java.io.IOException;
@@ -18,10 +22,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.UUID;
 import java.util.concurrent.locks.LockSupport;
 
-/** A sample that connects with TLS, creates a user that may write to one topic, and shows a denial. */
+/**
+ * A sample that connects with TLS, creates a user that may write to one topic, shows a denial, and limits the disk
+ * space of the user.
+ */
 public final class SecuritySample {
     private static final String TOPIC = "sample-security";
     private static final String USER = "sample-writer";
@@ -45,7 +54,9 @@ public final class SecuritySample {
                 Sample.createTopic(admin, TOPIC, 1);
                 write(writer);
                 tryToDelete(writer);
+                limitStorage(admin);
             } finally {
+                admin.security().alterQuota(Principal.user(USER), Quota.NONE.withStorageBytes(OptionalLong.of(0)));
                 admin.security().deleteAcls(rules);
                 admin.security().deleteUser(USER);
             }
@@ -78,6 +89,19 @@ public final class SecuritySample {
         } catch (MillraceException e) {
             System.out.println("denied: " + e.getMessage());
             Sample.require(e.errorCode() == ErrorCode.NOT_AUTHORIZED, "the error is NOT_AUTHORIZED");
+        }
+    }
+
+    /** A storage quota counts the topics that a user owns. A topic that a super user has created has no owner yet. */
+    private static void limitStorage(MillraceClient admin) {
+        Principal user = Principal.user(USER);
+        admin.security().alterQuota(user, Quota.NONE.withStorageBytes(OptionalLong.of(1L << 30)));
+        TopicDescription topic = admin.admin().alterTopic(TopicChange.ofOwner(TOPIC, user), Duration.ZERO);
+        Sample.require(topic.owner().equals(Optional.of(user)), "the writer owns the topic");
+
+        // The brokers measure once a second, so the topic may not be counted yet.
+        for (UsageReport.Owner owner : admin.security().usage().owners()) {
+            System.out.println(owner.principal() + " stores " + owner.storedBytes() + " bytes");
         }
     }
 }

@@ -170,6 +170,7 @@ class PassivationTest {
 
     /** The partitions would never passivate by themselves, and each has something that once prevented its stop. */
     @Test
+    @Tag("full")
     void futureTimestampsAndOpenTransactionsLockNoPartitionOut() throws Exception {
         create("pinned", 2 * ACTIVE_MAX, Map.of("message.timestamp.after.max.ms", "" + Long.MAX_VALUE));
         long nextYear = System.currentTimeMillis() + Duration.ofDays(365).toMillis();
@@ -232,6 +233,7 @@ class PassivationTest {
     }
 
     @Test
+    @Tag("full")
     void topicsAreDeletedSilentlyWhileTheyPassivate() throws Exception {
         List<Integer> logged =
                 BROKERS.stream().map(id -> cluster.log(id).length()).toList();
@@ -250,6 +252,7 @@ class PassivationTest {
     }
 
     @Test
+    @Tag("full")
     void retentionWakesAtItsDeadlineAndAfterAChangeOfSettings() throws Exception {
         create("expiring", 1, Map.of());
         writeToAll("old");
@@ -263,6 +266,7 @@ class PassivationTest {
     }
 
     @Test
+    @Tag("full")
     void compactionErasesADeletedValueOfAPassivePartition() throws Exception {
         create("compacted", 1, Map.of("cleanup.policy", "compact", "segment.ms", "4000"));
         writeToAll("the secret value");
@@ -277,6 +281,7 @@ class PassivationTest {
     }
 
     @Test
+    @Tag("full")
     void scrubberFindsDamageInAPassiveLog() throws Exception {
         create("rotten", 1, Map.of());
         writeToAll("intact value");
@@ -309,6 +314,7 @@ class PassivationTest {
     }
 
     @Test
+    @Tag("full")
     void passivePartitionIsReassignedAndChangesItsLeader() throws Exception {
         create("moved", 1, Map.of());
         writeToAll("value");
@@ -356,6 +362,7 @@ class PassivationTest {
 
     /** A consumer that leaves a partition out of one fetch gets its record a whole fetch wait late. */
     @Test
+    @Tag("full")
     void waitingConsumersGetAWakingWriteWithoutAFetchTimeout() throws Exception {
         create("awaited", 9, Map.of());
         try (var stale = waitingConsumer(300_000);

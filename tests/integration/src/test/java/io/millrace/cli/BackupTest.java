@@ -25,6 +25,7 @@ import io.millrace.copy.checkpoint.ScheduledMessages;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.QuotaEntity;
 import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.protocol.v1.StateEntry;
@@ -380,7 +381,8 @@ class BackupTest {
         cli(source, 0, "acl add --principal mallory --deny --operation read --topic in");
         cli(source, 0, "acl add --principal alice --operation write --subject in-value");
         cli(source, 0, "security revoke --serial 00:AB:CD");
-        cli(source, 0, "quota set alice --connections 7");
+        cli(source, 0, "quota set alice --connections 7 --storage 1GiB");
+        cli(source, 0, "topic alter in --owner alice");
         cli(source, 0, "quota set bob --connections 7");
         cli(source, 0, "quota set bob --client-id app --request-percentage 50");
         cli(target, 0, "quota set bob --connections 9");
@@ -412,6 +414,9 @@ class BackupTest {
         assertThat(to.security().listQuotas().values())
                 .extracting(it -> it.connections().orElse(0))
                 .containsExactly(7, 9);
+        assertThat(to.admin().describeTopic("in").owner()).hasValue(Principal.user("alice"));
+        assertThat(to.security().listQuotas().values())
+                .anyMatch(it -> it.storageBytes().orElse(0) == 1 << 30);
         var byClientId = new QuotaEntity("User:bob", "app");
         assertThat(to.security().listAllQuotas())
                 .containsEntry(byClientId, from.security().listAllQuotas().get(byClientId))
@@ -475,6 +480,50 @@ class BackupTest {
         restore(0, "--topic twice --point 1");
 
         assertThat(read(to, "twice", 0)).isEqualTo(first);
+    }
+
+    @Test
+    void paddedSettingsDoNotFailABackupOrARestore() {
+        var padded = Map.of("cleanup.policy", "compact", "delete.retention.ms", "86400000" + " ".repeat(32_000));
+        from.admin().createTopic("padded", 1, 1, padded);
+        send(from, record("padded", "a"));
+
+        create();
+        create();
+        restore(0, "--topic padded");
+
+        assertThat(new CheckpointClient(from).readTopics().getTopics(0).getSettingsMap())
+                .containsEntry("delete.retention.ms", "86400000");
+        assertThat(read(to, "padded", 0)).hasSize(1);
+    }
+
+    @Test
+    void topicsThatAreDeletedDuringTheRunAreReportedAndTheOthersAreSaved() throws IOException {
+        for (String name : List.of("a-kept", "b-deleted", "c-recreated", "d-kept")) {
+            from.admin().createTopic(name, 1, 1);
+            send(from, record(name, "old"));
+        }
+        create();
+        send(from, record("a-kept", "missed"), record("a-kept", "missed"), record("a-kept", "new"));
+        from.admin().deleteRecords("a-kept", 0, 3);
+        AtomicBoolean deleted = new AtomicBoolean();
+        CopyListener onWarningOfFirstTopic = (kind, message) -> {
+            if (message.contains("a-kept") && !deleted.getAndSet(true)) {
+                from.admin().deleteTopic("b-deleted");
+                from.admin().deleteTopic("c-recreated");
+                from.admin().createTopic("c-recreated", 1, 1);
+                send(from, record("c-recreated", "new"));
+            }
+        };
+
+        try (BackupDirectory backup = BackupDirectory.at(directory.toString())) {
+            var progress = new TransferProgress(CopyListener.NONE, Long.MAX_VALUE);
+            new BackupRun(from, backup, onWarningOfFirstTopic, progress, Duration.ofSeconds(5)).run();
+        }
+
+        assertThat(restore(0, "--topic a-kept --topic d-kept"))
+                .contains("b-deleted is not saved: it was deleted", "c-recreated is not saved: it was deleted");
+        assertThat(read(to, "d-kept", 0)).hasSize(1);
     }
 
     @Test

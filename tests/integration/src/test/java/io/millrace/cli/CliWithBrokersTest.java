@@ -330,6 +330,7 @@ class CliWithBrokersTest {
                 "context list",
                 "whoami",
                 "quota list",
+                "quota usage",
                 "schema register json " + schema,
                 "schema check json " + schema,
                 "schema list",

@@ -117,6 +117,21 @@ class CliWithSecurityTest {
     }
 
     @Test
+    void storageQuotaAndOwnerAreSetAndShown() throws IOException {
+        assertThat(change("topic create owned -p 1 --owner erin")).contains("owned");
+        assertThat(change("topic alter owned --owner frank")).contains("owner User:frank");
+        assertThat(change("quota set frank --storage 2TiB")).containsPattern("User:frank .* 2(.0)? TiB");
+        cli(0, "produce owned", "a\n");
+
+        Await.untilAsserted(() -> assertThat(cli(0, "quota usage"))
+                .containsPattern("User:frank +[1-9].* TiB +0%")
+                .containsPattern("User:frank +partitions +1 "));
+        assertThat(json("quota usage").findValuesAsText("principal")).contains("User:frank");
+        assertThat(json("topic describe owned").findValuesAsText("owner")).contains("User:frank");
+        change("quota remove frank --storage");
+    }
+
+    @Test
     void throttledProducerWarnsOnce() throws IOException {
         change("topic create slow -p 1");
         change("user create dave");

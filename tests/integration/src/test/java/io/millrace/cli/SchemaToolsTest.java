@@ -20,6 +20,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
@@ -143,6 +144,22 @@ class SchemaToolsTest {
                 .run(new RegistrySnapshot(List.of(version), Map.of(version.id(), avro(text)), Map.of(), 0));
         assertThat(importing.apply(" " + order("int"))).isEmpty();
         assertThatThrownBy(() -> importing.apply(order("long"))).hasMessageContaining("another schema with this id");
+    }
+
+    @Test
+    void refusedSubjectDoesNotStopTheImportOfOthers() {
+        int id = source.schemas().lastId() + 1;
+        var versions = List.of(
+                new SchemaVersion("refused", 1, id + 1, SchemaSource.Type.AVRO, false),
+                new SchemaVersion("accepted", 1, id + 2, SchemaSource.Type.AVRO, false));
+        var schemas = Map.of(id + 1, avro("invalid"), id + 2, avro("\"double\""));
+        List<String> refused = new ArrayList<>();
+
+        new SchemaImporter(source.schemas(), false)
+                .run(new RegistrySnapshot(versions, schemas, Map.of(), 0), (subject, e) -> refused.add(subject));
+
+        assertThat(refused).containsExactly("refused");
+        assertThat(source.schemas().version("accepted", 1).id()).isEqualTo(id + 2);
     }
 
     @Test

@@ -73,8 +73,7 @@ class CoordinatorCountTest {
             assertThat(List.of(TopicName.GROUPS, TopicName.TRANSACTIONS, TopicName.SCHEDULER))
                     .allSatisfy(topic -> assertThat(count(client, topic)).isBetween(10, 12));
             assertThat(count(client, TopicName.SHARES)).isBetween(3, 5);
-            assertThat(metrics())
-                    .contains("\"transactional_ids\"} " + 8 * 50_000 / count(client, TopicName.TRANSACTIONS));
+            assertThat(metrics()).as("limits do not depend on the count").contains("\"transactional_ids\"} 50000");
         }
     }
 

@@ -2,14 +2,24 @@ package io.millrace.coordinator.classic;
 
 import com.google.protobuf.ByteString;
 import io.millrace.node.capacity.Owner;
+import io.millrace.node.capacity.StateBytes;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** Factories and derived values for the messages of {@code classic_groups.proto}. */
 public final class ClassicMessages {
     /** An upper bound on the bytes that a member or a protocol needs in addition to its strings and metadata. */
     private static final int OVERHEAD_BYTES = 64;
+
+    /** The heap sizes of a member with its session, and of a protocol, without strings and metadata. */
+    private static final int MEMBER_HEAP_BYTES = 400;
+
+    private static final int PROTOCOL_HEAP_BYTES = 96;
+
+    /** A consumer's metadata grows by its partitions after the first join. That must work even at a limit. */
+    private static final int METADATA_BYTES_MIN = 512;
 
     private ClassicMessages() {}
 
@@ -63,6 +73,25 @@ public final class ClassicMessages {
             bytes += sizeOf(protocol.getName()) + protocol.getMetadata().size();
         }
         return bytes;
+    }
+
+    /** Returns the heap that is charged for one copy of a member, without its assignment. */
+    public static long heapBytes(ClassicMember member) {
+        long bytes = MEMBER_HEAP_BYTES
+                + Stream.of(
+                                member.getId(),
+                                member.getInstanceId(),
+                                member.getClientId(),
+                                member.getClientHost(),
+                                member.getOwner())
+                        .mapToLong(StateBytes::of)
+                        .sum();
+        long metadataBytes = 0;
+        for (ClassicMember.Protocol protocol : member.getProtocolsList()) {
+            bytes += PROTOCOL_HEAP_BYTES + StateBytes.of(protocol.getName());
+            metadataBytes += protocol.getMetadata().size();
+        }
+        return bytes + Math.max(METADATA_BYTES_MIN, metadataBytes);
     }
 
     public static long assignmentBytes(ClassicCommand.Sync sync) {

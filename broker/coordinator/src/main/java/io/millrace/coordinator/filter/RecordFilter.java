@@ -3,6 +3,7 @@ package io.millrace.coordinator.filter;
 import io.millrace.coordinator.filter.FilterProgram.Purpose;
 import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.node.error.RequestError;
+import java.lang.ref.SoftReference;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -25,7 +26,8 @@ public final class RecordFilter {
 
     private record Source(Purpose purpose, String expression) {}
 
-    private static final Map<Source, RecordFilter> CACHE =
+    /** The garbage collector drops the filters when the heap is short, so they need no heap budget. */
+    private static final Map<Source, SoftReference<RecordFilter>> CACHE =
             Collections.synchronizedMap(new LinkedHashMap<>(16, 0.75f, true));
 
     /** The outcome for one record. */
@@ -61,7 +63,8 @@ public final class RecordFilter {
         }
         checkLength(purpose, expression);
         Source source = new Source(purpose, expression);
-        RecordFilter filter = CACHE.get(source);
+        SoftReference<RecordFilter> cached = CACHE.get(source);
+        RecordFilter filter = cached == null ? null : cached.get();
         if (filter == null) {
             filter = new RecordFilter(new FilterProgram(purpose, expression)); // outside the cache's lock
             cache(source, filter);
@@ -71,7 +74,7 @@ public final class RecordFilter {
 
     private static void cache(Source source, RecordFilter filter) {
         synchronized (CACHE) {
-            CACHE.put(source, filter);
+            CACHE.put(source, new SoftReference<>(filter));
             while (CACHE.size() > CACHE_SIZE_MAX
                     || CACHE.keySet().stream()
                                     .mapToInt(it -> it.expression().length())

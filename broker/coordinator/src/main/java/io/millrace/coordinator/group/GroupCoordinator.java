@@ -9,6 +9,7 @@ import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.GroupRecords;
 import io.millrace.coordinator.group.state.GroupStateMachine;
 import io.millrace.coordinator.group.state.GroupTable;
+import io.millrace.coordinator.group.state.TopicsSnapshot;
 import io.millrace.coordinator.runtime.CoordinatorKind;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.KeyedRecord;
@@ -17,15 +18,28 @@ import io.millrace.node.error.ApiError;
 import io.millrace.node.security.Authorizer;
 import java.util.function.LongSupplier;
 
-/**
- * The definition of the group coordinator for the coordinator runtime.
- *
- * @param authorizer limits a pattern subscription to the topics that its subscriber may read
- * @param wallMillis the cluster's time, which carries ages across a change of coordinator
- */
-public record GroupCoordinator(
-        GroupStateMachine.Limits limits, AssignorRegistry assignors, Authorizer authorizer, LongSupplier wallMillis)
+/** The definition of the group coordinator for the coordinator runtime. Thread-safe. */
+public final class GroupCoordinator
         implements CoordinatorType<GroupCommand, KeyedRecord<StoredGroupRecord>, GroupReply> {
+    private final GroupStateMachine.Limits limits;
+    private final AssignorRegistry assignors;
+    private final TopicsSnapshot.Cache snapshots;
+    private final LongSupplier wallMillis;
+
+    /**
+     * @param authorizer limits a pattern subscription to the topics that its subscriber may read
+     * @param wallMillis the cluster's time, which carries ages across a change of coordinator
+     */
+    public GroupCoordinator(
+            GroupStateMachine.Limits limits,
+            AssignorRegistry assignors,
+            Authorizer authorizer,
+            LongSupplier wallMillis) {
+        this.limits = limits;
+        this.assignors = assignors;
+        this.snapshots = new TopicsSnapshot.Cache(authorizer);
+        this.wallMillis = wallMillis;
+    }
 
     @Override
     public CoordinatorKind kind() {
@@ -58,7 +72,7 @@ public record GroupCoordinator(
 
             @Override
             public GroupStateMachine finish(long nowMillis) {
-                return new GroupStateMachine(table, assignors, authorizer, limits, nowMillis, wallMillis.getAsLong());
+                return new GroupStateMachine(table, assignors, snapshots, limits, nowMillis, wallMillis.getAsLong());
             }
         };
     }

@@ -16,6 +16,7 @@ import io.millrace.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorClient;
 import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
+import io.millrace.node.capacity.Owner;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.GroupError;
@@ -119,16 +120,18 @@ public final class GroupCoordinatorClient {
     /**
      * Commits or discards the offsets of a transaction. Idempotent. The group need not exist.
      *
+     * @param owner the transaction's owner, which pays for the marker that the group keeps
      * @param deadlineMillis a time on the gateway's clock
      */
     public CompletionStage<Void> endTransaction(
-            String group, long producerId, long transactionNumber, boolean commit, long deadlineMillis) {
+            String group, long producerId, long transactionNumber, boolean commit, Owner owner, long deadlineMillis) {
         GroupCommand end = GroupCommand.newBuilder()
                 .setEndTransaction(GroupCommand.EndTransaction.newBuilder()
                         .setGroup(group)
                         .setProducerId(producerId)
                         .setTransactionNumber(transactionNumber)
-                        .setCommit(commit))
+                        .setCommit(commit)
+                        .setAccount(owner.account()))
                 .build();
         return ask(end, Math.max(1, deadlineMillis - gateway.nowMillis())).thenAccept(done -> {});
     }

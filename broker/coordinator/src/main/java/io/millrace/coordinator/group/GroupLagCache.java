@@ -148,7 +148,8 @@ public final class GroupLagCache {
     private static void add(String group, List<GroupPartition> partitions, Map<GroupTopic, Long> found) {
         for (GroupPartition partition : partitions) {
             if (partition.hasLag()) {
-                found.merge(new GroupTopic(group, partition.getTopic()), partition.getLag(), Long::sum);
+                // Each description has its own copies of the topics' names, for which no capacity is charged.
+                found.merge(new GroupTopic(group, partition.getTopic().intern()), partition.getLag(), Long::sum);
             }
         }
         partitions.stream()

@@ -28,6 +28,7 @@ import io.millrace.node.error.ApiException;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.error.TopicError;
 import io.millrace.node.security.quota.Quotas;
+import io.millrace.node.security.quota.StorageQuota;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.PartitionKey;
@@ -148,9 +149,23 @@ public final class RouteWorker {
                                 .map(rules -> select(step, read, rules, lookup))
                                 .orElse(new Selected(new StepResult.Failed("a topic was deleted"), 0, 0))))
                 .thenCompose(selected -> selected);
-        return scanned.thenCompose(it -> charge(step, it.readBytes(), it.writeBytes())
-                .thenCompose(
-                        admitted -> admitted ? CompletableFuture.completedFuture(it.result()) : measure(step, source)));
+        return scanned.thenCompose(it -> {
+            requireStorage(step.route(), it.result());
+            return charge(step, it.readBytes(), it.writeBytes())
+                    .thenCompose(admitted ->
+                            admitted ? CompletableFuture.completedFuture(it.result()) : measure(step, source));
+        });
+    }
+
+    /** Fails a scan whose copy would exceed a storage quota. The route then repeats the scan, and loses nothing. */
+    private void requireStorage(Definition route, StepResult result) {
+        if (result instanceof StepResult.Scanned scanned && !scanned.selected().isEmpty()) {
+            StorageQuota storage = access.quotas().storage();
+            storage.require(access.metadata().get(), route.getTarget());
+            if (!scanned.rejections().isEmpty()) {
+                storage.require(access.metadata().get(), DeadLetterHeaders.topicOf(route.getSource()));
+            }
+        }
     }
 
     /** Returns whether both quotas admitted the bytes in time. With 0 bytes, it only waits for earlier charges. */

@@ -67,8 +67,7 @@ final class Checkpointer<R> {
         Optional<String> next = machine.keyAfter(lastKey);
         for (; next.isPresent() && sizeBytes < limitBytes; next = machine.keyAfter(lastKey)) {
             lastKey = next.get();
-            for (R record : machine.snapshot(lastKey)) {
-                Entry entry = Entry.of(codec, record);
+            for (Entry entry : Entry.allOf(codec, lastKey, machine.snapshot(lastKey))) {
                 sizeBytes += entry.sizeBytes();
                 writes.append(List.of(entry)); // a large key may span several writes
             }

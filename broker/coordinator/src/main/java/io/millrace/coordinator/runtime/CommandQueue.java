@@ -2,7 +2,6 @@ package io.millrace.coordinator.runtime;
 
 import io.millrace.common.dispatch.FairQueue;
 import io.millrace.common.dispatch.Tenant;
-import io.millrace.node.capacity.WorkBacklog;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
@@ -12,14 +11,13 @@ import java.util.function.LongSupplier;
  * overtake the others. Each principal's commands keep their order. Not thread-safe.
  */
 final class CommandQueue {
-    static final int BYTES_MAX = 16 << 20;
     private static final int COMMAND_OVERHEAD_BYTES = 512;
     private static final long TURN_MILLIS_MAX = 100;
 
     private record Command(long bytes, Runnable handler) {}
 
     private final FairQueue<Command> queue = new FairQueue<>(1);
-    final WorkBacklog backlog = new WorkBacklog("coordinator_command_bytes", BYTES_MAX);
+    private final QueueMemory memory;
     private final LongSupplier clockMillis;
     private final Runnable scheduleNext;
     private int size;
@@ -27,7 +25,8 @@ final class CommandQueue {
     private long scheduledMillis;
 
     /** @param scheduleNext makes the actor call {@link #runNext} after the messages in its mailbox */
-    CommandQueue(LongSupplier clockMillis, Runnable scheduleNext) {
+    CommandQueue(QueueMemory memory, LongSupplier clockMillis, Runnable scheduleNext) {
+        this.memory = memory;
         this.clockMillis = clockMillis;
         this.scheduleNext = scheduleNext;
     }
@@ -35,9 +34,10 @@ final class CommandQueue {
     /** Runs a command now or later. Returns false if the tenant has too many waiting. */
     boolean offer(Tenant tenant, int bytes, Runnable handler) {
         Command command = new Command((long) bytes + COMMAND_OVERHEAD_BYTES, handler);
-        if (!backlog.tryAdd(tenant, command.bytes())) {
+        if (!memory.admits(tenant)) {
             return false;
         }
+        memory.add(tenant, command.bytes());
         queue.add(tenant, command);
         size++;
         if (!scheduled) {
@@ -69,7 +69,7 @@ final class CommandQueue {
             return;
         }
         size--;
-        backlog.remove(next.tenant(), next.task().bytes());
+        memory.add(next.tenant(), -next.task().bytes());
         long startMillis = clockMillis.getAsLong();
         try {
             next.task().handler().run();

@@ -13,7 +13,6 @@ import com.google.protobuf.Message;
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.common.net.ClientText;
 import io.millrace.common.pacing.Backoff;
-import io.millrace.controller.config.CoordinatorCount;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.coordinator.format.CoordinatorCall;
 import io.millrace.coordinator.format.Fence;
@@ -78,6 +77,9 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     /** A smaller step of the wall clock is ignored. */
     private static final long CLOCK_STEP_MILLIS_MIN = 30_000;
 
+    /** The approximate heap size of a deferred request with its timer, without its fallback response. */
+    private static final int WAIT_BYTES = 512;
+
     private record PartitionResponse(PartitionReply reply) implements ReplicaMessage {}
 
     private record MetadataChanged(MetadataView.State state) implements ReplicaMessage {}
@@ -96,7 +98,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     }
 
     /** The address of a response. It does not keep the request's payload in memory. */
-    private record Caller(long requestId, ActorRef<PartitionReply> replyTo) {
+    private record Caller(Tenant tenant, long requestId, ActorRef<PartitionReply> replyTo) {
         void respond(LongFunction<PartitionReply> response) {
             replyTo.tell(response.apply(requestId));
         }
@@ -106,13 +108,13 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         }
     }
 
-    private record Deferred<P>(Caller caller, Owner owner, P fallback, boolean repeatable) {}
+    private record Deferred(Caller caller, Payload fallback, boolean repeatable, long bytes) {}
 
     private record Serving<C, R, P>(
             CoordinatorStateMachine<C, R, P> machine, Checkpointer<R> checkpointer, EffectQueue effects) {}
 
     private final class Loading {
-        final CoordinatorType.Loader<C, R, P> loader = type.newLoader(limitFraction);
+        final CoordinatorType.Loader<C, R, P> loader = type.newLoader();
         long offset;
         long endOffset = Long.MAX_VALUE;
         long bytes;
@@ -129,9 +131,8 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     private final ActorRef<PartitionReply> replies;
     private final ActorRef<MetadataView.State> metadataUpdates;
     private final WritePipeline writes;
-    private final Capacity waits;
     private final CommandQueue commands;
-    private final Map<Object, Deferred<P>> deferred = new HashMap<>();
+    private final Map<Object, Deferred> deferred = new HashMap<>();
     private final List<Runnable> capacityRemovals = new ArrayList<>();
 
     /** The keys with a violated invariant in this term. Each cost a reload of the log, which limits their number. */
@@ -157,7 +158,12 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     private long loadedEndOffset;
     private int messageWritesInFlight;
     private MetadataView.State metadata;
-    private double limitFraction = 1;
+
+    /** Whether the records of the last metadata change are uncommitted. Later changes wait, and are merged. */
+    private boolean writesMetadataChange;
+
+    private MetadataView.@Nullable State nextMetadata;
+
     private long lastRequestId;
     private long expireAtMillis = Long.MAX_VALUE;
     private long nextEffectWarningMillis = Long.MIN_VALUE;
@@ -205,11 +211,9 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         this.writes = new WritePipeline(
                 this::write,
                 Math.min(type.writesInFlightMax(), settings.limits().writesInFlightMax()));
-        this.commands =
-                new CommandQueue(this::nowMillis, () -> context.getSelf().tell(Timer.NEXT_COMMAND));
-        this.waits = new Capacity("coordinator_waits", settings.limits().deferredMax());
+        this.commands = new CommandQueue(
+                settings.queues(), this::nowMillis, () -> context.getSelf().tell(Timer.NEXT_COMMAND));
         this.metadata = settings.view().state();
-        updateLimits();
         settings.view().subscribe(metadataUpdates);
         load();
     }
@@ -220,8 +224,8 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
                 .onMessage(Coordinate.class, request -> guarded(() -> onCoordinate(request)))
                 .onMessage(PartitionCommand.class, command -> guarded(() -> partition.tell(command)))
                 .onMessage(PartitionResponse.class, message -> onPartitionResponse(message.reply()))
-                .onMessage(MetadataChanged.class, message -> guarded(() -> onMetadataChanged(message.state())))
-                .onMessage(WaitExpired.class, message -> guarded(() -> endWait(message.waitKey())))
+                .onMessage(MetadataChanged.class, message -> guarded(() -> nextMetadata = message.state()))
+                .onMessage(WaitExpired.class, message -> guarded(() -> onWaitExpired(message.waitKey())))
                 .onMessage(EffectEnded.class, message -> guarded(message.handler()))
                 .onMessageEquals(Timer.REPORT_STALLED, () -> guarded(this::reportStalled))
                 .onMessageEquals(Timer.NEXT_COMMAND, () -> guarded(commands::runNext))
@@ -239,6 +243,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     private Behavior<ReplicaMessage> guarded(Runnable handler) {
         try {
             handler.run();
+            takeNextMetadata();
             writes.flush();
             startEffects();
             scheduleExpiry();
@@ -334,9 +339,8 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         loading = null;
         Serving<C, R, P> current = new Serving<>(machine, checkpointer, new EffectQueue());
         serving = current;
-        updateLimits();
         machine.capacities().forEach(this::publish);
-        publish(waits);
+        capacityRemovals.add(settings.memory().onLoaded(replica.topic(), replica.partition(), machine.capacities()));
         getContext().getLog().atInfo().addKeyValue("term", term).log("Loaded {} in term {}", replica, term);
         damage.forEach(record -> writeDamage(current, record, load.endOffset));
         applyMetadata(current);
@@ -367,20 +371,6 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         timers.startSingleTimer(Timer.LOAD, delay);
     }
 
-    /** Keeps the sum of a broker's limits independent of the number of coordinators. */
-    private void updateLimits() {
-        limitFraction = metadata.metadata()
-                .topic(replica.topic())
-                .map(topic -> CoordinatorCount.limitFraction(
-                        topic, replica.partition(), Runtime.getRuntime().maxMemory()))
-                .orElse(1.0);
-        waits.setFraction(limitFraction);
-        commands.backlog.setFraction(limitFraction);
-        if (serving != null) {
-            serving.machine().capacities().forEach(capacity -> capacity.setFraction(limitFraction));
-        }
-    }
-
     private void publish(Capacity capacity) {
         capacityRemovals.add(settings.capacities().register(capacity::usage));
     }
@@ -406,9 +396,13 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
 
     // Events for the state machine.
 
-    private void onMetadataChanged(MetadataView.State state) {
-        metadata = state;
-        updateLimits();
+    /** No tenant pays for the records of a metadata change, so only one change at a time may have uncommitted ones. */
+    private void takeNextMetadata() {
+        if (nextMetadata == null || writesMetadataChange) {
+            return;
+        }
+        metadata = nextMetadata;
+        nextMetadata = null;
         if (serving != null) {
             applyMetadata(serving);
         } else if (loading != null) {
@@ -422,7 +416,12 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
             demotedVersion = role.version();
             writes.append(List.of(CoordinatorLog.demotion(demotedVersion)));
         }
-        apply(current, current.machine().metadataChanged(metadata.metadata(), nowMillis()));
+        StateChange<R, P> change = current.machine().metadataChanged(metadata.metadata(), nowMillis());
+        apply(current, change);
+        if (!change.records().isEmpty()) {
+            writesMetadataChange = true;
+            writes.afterOutcome(() -> writesMetadataChange = false);
+        }
     }
 
     /** Returns the role of the cluster, also if this broker has not yet learned of a demotion. */
@@ -460,37 +459,54 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     }
 
     private void onCoordinate(Coordinate request) {
-        Caller caller = new Caller(request.requestId(), request.replyTo());
         CoordinatorCall call;
-        C command;
         try {
             call = CommonMessages.parse(CoordinatorCall.parser(), request.request());
-            command = type.commands().parseFrom(call.getCommand());
-        } catch (IllegalArgumentException | InvalidProtocolBufferException e) {
-            getContext().getLog().warn("Received a malformed command for {}", replica, e);
-            ifAccepted(caller, current -> respond(caller, type.rejected(CommonMessages.UNKNOWN_COMMAND)));
+        } catch (IllegalArgumentException e) {
+            Caller unknown = new Caller(Tenant.BROKER, request.requestId(), request.replyTo());
+            ifAccepted(unknown, current -> rejectMalformed(unknown, e));
             return;
         }
+        Caller caller = new Caller(new Tenant(call.getTenant()), request.requestId(), request.replyTo());
         if (call.hasStalledWrites()) {
             ifAccepted(caller, current -> onStalledWritesCommand(current, caller, call.getStalledWrites()));
             return;
         }
-        Owner owner = CommonMessages.decode(call.getCaller()).owner();
         long waitUntilMillis = nowMillis() + request.maxWaitMillis();
-        Runnable handler = () -> ifAccepted(caller, current -> {
-            if (isFenced(current.machine(), command, call.getFence())) {
-                refuse(caller, call.getFence());
-            } else if (call.hasListItems()) {
-                versions = versions == null ? new ItemVersions() : versions;
-                respond(caller, versions.list(current.machine().items()));
-            } else {
-                handle(current, caller, command, owner, waitUntilMillis);
-            }
-        });
+        Runnable handler = () -> ifAccepted(caller, current -> onCall(current, caller, call, waitUntilMillis));
         Runnable start = call.getFence().hasMetadataIndex() ? () -> ifStillLeader(caller, handler) : handler;
-        if (!commands.offer(new Tenant(call.getTenant()), request.request().sizeBytes(), start)) {
-            caller.respond(id -> new PartitionReply.Overloaded(id, commands.backlog.limit()));
+        if (!commands.offer(caller.tenant(), request.request().sizeBytes(), start)) {
+            respondOverloaded(caller);
         }
+    }
+
+    /** Parses a command only in its turn, because it takes many times its encoded size afterwards. */
+    private void onCall(Serving<C, R, P> current, Caller caller, CoordinatorCall call, long waitUntilMillis) {
+        C command;
+        try {
+            command = type.commands().parseFrom(call.getCommand());
+        } catch (InvalidProtocolBufferException e) {
+            rejectMalformed(caller, e);
+            return;
+        }
+        if (isFenced(current.machine(), command, call.getFence())) {
+            refuse(caller, call.getFence());
+        } else if (call.hasListItems()) {
+            versions = versions == null ? new ItemVersions() : versions;
+            respond(caller, versions.list(current.machine().items()));
+        } else {
+            handle(
+                    current,
+                    caller,
+                    command,
+                    CommonMessages.decode(call.getCaller()).owner(),
+                    waitUntilMillis);
+        }
+    }
+
+    private void rejectMalformed(Caller caller, Exception cause) {
+        getContext().getLog().warn("Received a malformed command for {}", replica, cause);
+        respond(caller, type.rejected(CommonMessages.UNKNOWN_COMMAND));
     }
 
     /** The sender has checked the role too, but its metadata can be older or newer. */
@@ -540,15 +556,25 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
                         || log.highWatermark() <= Math.max(loadedEndOffset, writes.committedTo()));
     }
 
+    /** Runs a handler, and charges the caller for the records and responses that it queues. */
     private void ifAccepted(Caller caller, Consumer<Serving<C, R, P>> handler) {
-        long limitBytes = (long) (settings.limits().queueBytesMax() * limitFraction);
         if (serving == null) {
             caller.respondNotLeader();
-        } else if (writes.pendingBytes() >= limitBytes) {
-            caller.respond(id -> new PartitionReply.Overloaded(id, limitBytes));
+        } else if (!settings.queues().admits(caller.tenant())) {
+            respondOverloaded(caller);
         } else {
+            long pendingBefore = writes.pendingBytes();
             handler.accept(serving);
+            long bytes = writes.pendingBytes() - pendingBefore;
+            if (bytes > 0) {
+                settings.queues().add(caller.tenant(), bytes);
+                writes.afterOutcome(() -> settings.queues().add(caller.tenant(), -bytes));
+            }
         }
+    }
+
+    private void respondOverloaded(Caller caller) {
+        caller.respond(id -> new PartitionReply.Overloaded(id, settings.queues().limit()));
     }
 
     private void handle(Serving<C, R, P> current, Caller caller, C command, Owner owner, long waitUntilMillis) {
@@ -556,14 +582,14 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
             Decision<R, P> decision = current.machine().handle(command, owner, nowMillis());
             apply(current, decision.change());
             if (decision.deferral().isPresent()) {
-                defer(caller, owner, decision.reply(), decision.deferral().get(), waitUntilMillis - nowMillis());
+                defer(current, caller, decision.reply(), decision.deferral().get(), waitUntilMillis - nowMillis());
             } else {
                 respond(caller, decision.reply());
             }
         } catch (RuntimeException e) {
             // The router does not retry this response, so the command cannot unload the coordinator repeatedly.
             P reply = type.rejected(new RequestError.InternalServerError("coordinator of " + replica));
-            Payload error = Payload.wrap(reply.toByteArray());
+            Payload error = encode(reply);
             caller.respond(id -> new PartitionReply.Coordinated(id, error));
             throw e;
         }
@@ -577,26 +603,26 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
 
     private void apply(Serving<C, R, P> current, StateChange<R, P> change) {
         // Only one key's records are kept together. Those of all keys may exceed the replication message limit.
-        Map<String, List<Entry>> byKey = new LinkedHashMap<>();
+        Map<String, List<R>> byKey = new LinkedHashMap<>();
         for (R record : change.records()) {
-            Entry entry = Entry.of(type.records(), record);
-            byKey.computeIfAbsent(type.records().key(record), key -> new ArrayList<>())
-                    .add(entry);
-            current.checkpointer().onLogGrown(entry.sizeBytes());
+            String key = type.records().key(record);
+            byKey.computeIfAbsent(key, first -> new ArrayList<>()).add(record);
             if (versions != null) {
-                current.machine()
-                        .itemsChangedBy(type.records().key(record), record)
-                        .forEach(versions::onChanged);
+                current.machine().itemsChangedBy(key, record).forEach(versions::onChanged);
             }
         }
-        byKey.values().forEach(writes::append);
+        byKey.forEach((key, records) -> {
+            List<Entry> entries = Entry.allOf(type.records(), key, records);
+            entries.forEach(entry -> current.checkpointer().onLogGrown(entry.sizeBytes()));
+            writes.append(entries);
+        });
         if (!change.effects().isEmpty()) {
             writes.afterCommit(0, () -> change.effects().forEach(current.effects()::add), failure -> {});
         }
         for (StateChange.Completion<P> completion : change.completions()) {
-            Deferred<P> waiting = removeDeferred(completion.waitKey());
+            Deferred waiting = removeDeferred(completion.waitKey());
             if (waiting != null) {
-                respond(waiting, completion.reply());
+                respond(waiting, encode(completion.reply()));
             }
         }
     }
@@ -677,11 +703,11 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
 
     /** Responds after all pending records are committed, so that no client sees uncommitted state. */
     private void respond(Caller caller, Message reply) {
-        respond(caller, reply, caller::respond);
+        respond(caller, encode(reply), caller::respond);
     }
 
     /** A deferred command may have taken effect already, so the rejection of a later write does not apply to it. */
-    private void respond(Deferred<P> waiting, P reply) {
+    private void respond(Deferred waiting, Payload reply) {
         Caller caller = waiting.caller();
         respond(
                 caller,
@@ -689,38 +715,51 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
                 error -> caller.respond(waiting.repeatable() ? error : PartitionReply.OutcomeUnknown::new));
     }
 
-    private void respond(Caller caller, Message reply, Consumer<LongFunction<PartitionReply>> onFailure) {
-        Payload response = Payload.wrap(reply.toByteArray());
+    private void respond(Caller caller, Payload response, Consumer<LongFunction<PartitionReply>> onFailure) {
         writes.afterCommit(
                 response.sizeBytes(),
                 () -> caller.respond(id -> new PartitionReply.Coordinated(id, response)),
                 onFailure);
     }
 
-    private void defer(Caller caller, Owner owner, P fallback, Decision.Deferral deferral, long callerWaitMillis) {
+    private static Payload encode(Message reply) {
+        return Payload.wrap(reply.toByteArray());
+    }
+
+    private void defer(
+            Serving<C, R, P> current, Caller caller, P fallback, Decision.Deferral deferral, long callerWaitMillis) {
         Object waitKey = deferral.waitKey();
-        endWait(waitKey);
+        sendFallback(waitKey);
         long waitMillis = Math.min(callerWaitMillis, deferral.waitMillisMax());
-        if (waitMillis <= 0 || !waits.tryAdd(owner, 1)) {
+        long bytes = deferral.heldBytes() + WAIT_BYTES + fallback.getSerializedSize();
+        if (waitMillis <= 0 || !settings.queues().tryAddWait(caller.tenant(), bytes)) {
             respond(caller, fallback);
+            current.machine().waitEnded(waitKey);
         } else {
-            deferred.put(waitKey, new Deferred<>(caller, owner, fallback, deferral.repeatable()));
+            deferred.put(waitKey, new Deferred(caller, encode(fallback), deferral.repeatable(), bytes));
             timers.startSingleTimer(new WaitExpired(waitKey), Duration.ofMillis(waitMillis));
         }
     }
 
-    private void endWait(Object waitKey) {
-        Deferred<P> waiting = removeDeferred(waitKey);
+    private void onWaitExpired(Object waitKey) {
+        sendFallback(waitKey);
+        if (serving != null) {
+            serving.machine().waitEnded(waitKey);
+        }
+    }
+
+    private void sendFallback(Object waitKey) {
+        Deferred waiting = removeDeferred(waitKey);
         if (waiting != null) {
             respond(waiting, waiting.fallback());
         }
     }
 
-    private @Nullable Deferred<P> removeDeferred(Object waitKey) {
+    private @Nullable Deferred removeDeferred(Object waitKey) {
         timers.cancel(new WaitExpired(waitKey));
-        Deferred<P> waiting = deferred.remove(waitKey);
+        Deferred waiting = deferred.remove(waitKey);
         if (waiting != null) {
-            waits.add(waiting.owner(), -1);
+            settings.queues().removeWait(waiting.caller().tenant(), waiting.bytes());
         }
         return waiting;
     }
@@ -728,7 +767,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     /** Makes the router send the repeatable deferred commands again, and fails the others. */
     private void rejectDeferred() {
         deferred.forEach((waitKey, waiting) -> {
-            waits.add(waiting.owner(), -1);
+            settings.queues().removeWait(waiting.caller().tenant(), waiting.bytes());
             timers.cancel(new WaitExpired(waitKey));
             if (waiting.repeatable()) {
                 waiting.caller().respondNotLeader();

@@ -25,8 +25,12 @@ final class CoordinatorLog {
 
     /** An encoded coordinator record. */
     record Entry(Bytes key, Bytes value) {
-        static <R> Entry of(RecordCodec<R> codec, R record) {
-            return new Entry(Bytes.wrap(codec.key(record).getBytes(StandardCharsets.UTF_8)), codec.encode(record));
+        /** Encodes records that have the same key. They share one copy of it, which can be far larger than a value. */
+        static <R> List<Entry> allOf(RecordCodec<R> codec, String key, List<R> records) {
+            Bytes shared = Bytes.wrap(key.getBytes(StandardCharsets.UTF_8));
+            return records.stream()
+                    .map(record -> new Entry(shared, codec.encode(record)))
+                    .toList();
         }
 
         int sizeBytes() {

@@ -16,6 +16,8 @@ public record CoordinatorSettings(
         LongSupplier wallMillis,
         Limits limits,
         CapacityRegistry capacities,
+        CoordinatorMemory memory,
+        QueueMemory queues,
         CoordinatorObserver observer) {
     /** The reason why a record cannot be used. */
     public enum Unreadable {
@@ -31,12 +33,10 @@ public record CoordinatorSettings(
      * The limits for one partition.
      *
      * @param checkpointBytes the minimum growth of the log between two checkpoints
-     * @param queueBytesMax the size of the uncommitted records and held responses from which commands are rejected
-     * @param deferredMax the maximum number of deferred requests
      */
-    public record Limits(long checkpointBytes, int writesInFlightMax, long queueBytesMax, int deferredMax) {
+    public record Limits(long checkpointBytes, int writesInFlightMax) {
         public static Limits withCheckpointBytes(long checkpointBytes) {
-            return new Limits(checkpointBytes, 4, 16 << 20, 50_000);
+            return new Limits(checkpointBytes, 4);
         }
     }
 }

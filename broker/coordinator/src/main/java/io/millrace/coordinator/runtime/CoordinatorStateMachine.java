@@ -25,7 +25,13 @@ public interface CoordinatorStateMachine<C, R, P> extends CopyContract<C, R> {
         return handle(command, nowMillis);
     }
 
-    /** Returns the limits that principals share. The runtime publishes them while the state machine is loaded. */
+    /** Releases what is kept for a deferred request that has got its fallback response. It changes no stored state. */
+    default void waitEnded(Object waitKey) {}
+
+    /**
+     * Returns the limits that principals share. While the state machine is loaded, the runtime publishes them, and
+     * charges those that have a size in bytes to the {@link CoordinatorMemory}.
+     */
     default List<Capacity> capacities() {
         return List.of();
     }

@@ -29,15 +29,6 @@ public interface CoordinatorType<C, R, P extends Message> {
 
     Loader<C, R, P> newLoader();
 
-    /**
-     * Like {@link #newLoader()}, for a state with a memory limit that is not one of its capacities.
-     *
-     * @param limitFraction the fraction of that limit that this coordinator may use
-     */
-    default Loader<C, R, P> newLoader(double limitFraction) {
-        return newLoader();
-    }
-
     /** Returns the reply that reports an error. */
     P rejected(ApiError error);
 

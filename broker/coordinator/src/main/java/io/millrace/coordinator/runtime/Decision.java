@@ -17,10 +17,19 @@ public record Decision<R, P>(StateChange<R, P> change, P reply, Optional<Deferra
      * @param waitKey a value with {@code equals} and {@code hashCode} that identifies what the request waits for
      * @param repeatable whether the command goes to the next coordinator if this one stops; otherwise its outcome is
      *     reported as unknown
+     * @param heldBytes the heap that the state machine keeps for the request until the wait ends
      */
-    public record Deferral(Object waitKey, long waitMillisMax, boolean repeatable) {
+    public record Deferral(Object waitKey, long waitMillisMax, boolean repeatable, long heldBytes) {
+        public Deferral(Object waitKey, long waitMillisMax, boolean repeatable) {
+            this(waitKey, waitMillisMax, repeatable, 0);
+        }
+
         public Deferral(Object waitKey, long waitMillisMax) {
             this(waitKey, waitMillisMax, true);
+        }
+
+        public Deferral holding(long bytes) {
+            return new Deferral(waitKey, waitMillisMax, repeatable, bytes);
         }
     }
 

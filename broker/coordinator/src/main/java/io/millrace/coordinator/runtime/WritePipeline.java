@@ -22,6 +22,9 @@ final class WritePipeline {
     /** The approximate heap size of an item without its records. */
     private static final int ITEM_BYTES = 128;
 
+    /** The approximate heap size of a record without its key and value. */
+    private static final int ENTRY_BYTES = 96;
+
     /** The destination of the writes. */
     interface Sink {
         /** Sends a write, and returns its request id. */
@@ -58,7 +61,13 @@ final class WritePipeline {
 
     /** Queues records that are committed atomically. {@link #flush} sends them. */
     void append(List<Entry> entries) {
-        add(entries, entries.stream().mapToLong(Entry::sizeBytes).sum(), () -> {}, failure -> {});
+        add(
+                entries,
+                entries.stream()
+                        .mapToLong(entry -> (long) ENTRY_BYTES + entry.sizeBytes())
+                        .sum(),
+                () -> {},
+                failure -> {});
     }
 
     /**
@@ -69,6 +78,11 @@ final class WritePipeline {
      */
     void afterCommit(long heldBytes, Runnable onCommit, Consumer<LongFunction<PartitionReply>> onFailure) {
         add(List.of(), heldBytes, onCommit, onFailure);
+    }
+
+    /** Queues an action that runs once all earlier records are committed, or have failed. */
+    void afterOutcome(Runnable action) {
+        afterCommit(0, action, failure -> action.run());
     }
 
     private void add(

@@ -19,6 +19,8 @@ import io.millrace.coordinator.scheduler.state.SchedulerEffect;
 import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
 import io.millrace.coordinator.scheduler.state.SchedulerTable;
 import io.millrace.node.error.ApiError;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -31,7 +33,6 @@ import org.slf4j.LoggerFactory;
 public final class SchedulerCoordinator
         implements CoordinatorType<SchedulerCommand, KeyedRecord<StoredSchedulerRecord>, SchedulerReply> {
     private static final Logger LOG = LoggerFactory.getLogger(SchedulerCoordinator.class);
-    private static final int HISTORY_MAX = 20_000;
 
     /** The receiver of durable outcomes. */
     public interface Observer {
@@ -43,13 +44,17 @@ public final class SchedulerCoordinator
     }
 
     private final SchedulerStateMachine.Limits limits;
+    private final int historyMax;
     private final SchedulerClock clock;
     private final Observer observer;
     private final CompletableFuture<SchedulerEffects> effects = new CompletableFuture<>();
     private final Set<SchedulerStateMachine> loaded = ConcurrentHashMap.newKeySet();
 
-    public SchedulerCoordinator(SchedulerStateMachine.Limits limits, SchedulerClock clock, Observer observer) {
+    /** @param historyMax the number of finished messages, and of requests, that each scheduler remembers */
+    public SchedulerCoordinator(
+            SchedulerStateMachine.Limits limits, int historyMax, SchedulerClock clock, Observer observer) {
         this.limits = limits;
+        this.historyMax = historyMax;
         this.clock = clock;
         this.observer = observer;
     }
@@ -62,6 +67,13 @@ public final class SchedulerCoordinator
     /** Returns the number of unfinished messages that this broker coordinates. */
     public long pending() {
         return loaded.stream().mapToLong(SchedulerStateMachine::pending).sum();
+    }
+
+    /** Returns the payload bytes of those messages, by the id of their topic. */
+    public Map<Long, Long> payloadBytes() {
+        Map<Long, Long> bytes = new HashMap<>();
+        loaded.forEach(machine -> bytes.putAll(machine.payloadBytes())); // Each topic has one coordinator.
+        return bytes;
     }
 
     @Override
@@ -86,13 +98,7 @@ public final class SchedulerCoordinator
 
     @Override
     public Loader<SchedulerCommand, KeyedRecord<StoredSchedulerRecord>, SchedulerReply> newLoader() {
-        return newLoader(1);
-    }
-
-    @Override
-    public Loader<SchedulerCommand, KeyedRecord<StoredSchedulerRecord>, SchedulerReply> newLoader(
-            double limitFraction) {
-        SchedulerTable table = new SchedulerTable((int) (HISTORY_MAX * limitFraction));
+        SchedulerTable table = new SchedulerTable(historyMax);
         return new Loader<>() {
             @Override
             public void replay(KeyedRecord<StoredSchedulerRecord> record) {

@@ -11,13 +11,15 @@ import io.millrace.coordinator.runtime.CoordinatorObserver;
 import io.millrace.coordinator.runtime.CoordinatorSettings;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.scheduler.state.SchedulerEffect;
+import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.coordinator.share.DeadLetterTopics;
 import io.millrace.coordinator.transfer.InternalProducer;
+import io.millrace.coordinator.transfer.TopicResolver;
 import io.millrace.coordinator.transfer.model.WriteId;
 import io.millrace.coordinator.transfer.model.WriteResult;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.capacity.PerOwner;
-import io.millrace.node.cluster.controller.ControllerClient;
+import io.millrace.node.security.quota.StorageQuota;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
@@ -47,24 +49,30 @@ public final class SchedulerEffects {
     private final InternalProducer producer;
     private final DeadLetterTopics deadLetterTopics;
     private final CoordinatorObserver observer;
+    private final TopicResolver topics;
+    private final StorageQuota storage;
 
     public SchedulerEffects(
             Supplier<ClusterMetadata> metadata,
             PerOwner<PayloadStore> payloads,
             InternalProducer producer,
-            ControllerClient controller,
+            DeadLetterTopics deadLetterTopics,
+            StorageQuota storage,
             CoordinatorObserver observer) {
+        this.topics = new TopicResolver(metadata);
+        this.storage = storage;
         this.observer = observer;
         this.metadata = metadata;
         this.payloads = payloads;
         this.producer = producer;
-        this.deadLetterTopics = new DeadLetterTopics(metadata, controller);
+        this.deadLetterTopics = deadLetterTopics;
     }
 
     CompletionStage<Optional<Effect.Result>> perform(Effect effect, int partition) {
         if (effect instanceof SchedulerEffect.Write it) {
             Owner owner = Owner.ofAccount(it.entries().get(0).getAccount());
             return CompletableFuture.completedFuture(it.entries())
+                    .thenApply(this::requireStorage)
                     .thenCompose(entries -> payloads.as(owner).read(partition, entries))
                     .thenCompose(records -> write(owner, partition, it, records))
                     .thenApply(Optional::of);
@@ -88,6 +96,17 @@ public final class SchedulerEffects {
             return payloads.as(Owner.NONE).truncate(partition, it.offset()).thenApply(done -> Optional.empty());
         }
         throw new IllegalStateException("unexpected effect: " + effect);
+    }
+
+    /** Fails the attempt while the target's owner is over its storage quota. The messages then wait. */
+    private List<IndexEntry> requireStorage(List<IndexEntry> entries) {
+        IndexEntry first = entries.get(0);
+        topics.find(first.getTopicId())
+                .flatMap(topic -> needsDeadLetter(first)
+                        ? metadata.get().topic(DeadLetterHeaders.topicOf(topic.name()))
+                        : Optional.of(topic))
+                .ifPresent(storage::requireForDelivery);
+        return entries;
     }
 
     private CompletionStage<Effect.Result> write(

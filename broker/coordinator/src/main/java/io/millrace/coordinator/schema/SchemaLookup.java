@@ -1,5 +1,6 @@
 package io.millrace.coordinator.schema;
 
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.coordinator.schema.SchemaSource.SchemaKey;
 import io.millrace.schema.SchemaId;
 import io.millrace.schema.format.ParsedSchema;
@@ -20,7 +21,7 @@ public final class SchemaLookup {
     public static final int KEYS_MAX = 1_000;
 
     /** The limit on the memory of cached schemas, and on that of loaded ones. The last schema may exceed it. */
-    public static final int BYTES_MAX = 32 << 20;
+    public static final int BYTES_MAX = (int) Math.min(32 << 20, HeapBudget.heapBytes() / 16);
 
     /** What is known about an id. */
     public enum Status {

@@ -2,6 +2,7 @@ package io.millrace.coordinator.schema;
 
 import io.millrace.common.dispatch.FairExecutor;
 import io.millrace.common.dispatch.Tenant;
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.coordinator.schema.SchemaLookup.Entry;
 import io.millrace.coordinator.schema.SchemaLookup.Status;
 import io.millrace.coordinator.schema.SchemaSource.SchemaKey;
@@ -21,7 +22,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -41,25 +41,29 @@ public final class SchemaResolver {
     /** The limit on the text that is being loaded. */
     static final int TEXT_BYTES_MAX = 4 << 20;
 
-    private static final long CACHE_BYTES_MAX =
-            Math.max(SchemaLookup.BYTES_MAX, Runtime.getRuntime().maxMemory() / 16);
+    private static final long CACHE_BYTES_MAX = HeapBudget.heapBytes() / 16;
+
+    /** What the cache keeps when the heap is short. */
+    private static final long CERTAIN_BYTES_MAX = HeapBudget.COORDINATOR_WORK.bytes() / 8;
 
     /** A second run can need other schemas than the first, for example after a change of topic settings. */
     private static final int LOADS_MAX = 2;
 
-    private static final int ENTRY_BYTES = 128;
     private static final ApiError OVERLOADED =
             new RequestError.Overloaded("too many requests are waiting for schemas", 0);
 
     private final SchemaSource source;
     private final Executor threads;
-    private final long cacheBytesMax;
-    private final WorkBacklog waiting =
-            new WorkBacklog("schema_wait_bytes", Runtime.getRuntime().maxMemory() / 16);
+    private final SchemaCache cache;
+
+    /**
+     * Needs no heap budget of its own, because the records of waiting writes already count against {@link
+     * HeapBudget#WRITES}.
+     */
+    private final WorkBacklog waiting = new WorkBacklog("schema_wait_bytes", HeapBudget.WRITES.bytes());
+
     private final WorkBacklog loading = new WorkBacklog("schema_load_bytes", TEXT_BYTES_MAX);
     private final Map<SchemaKey, CompletableFuture<?>> inFlight = new HashMap<>();
-    private final Map<SchemaKey, Entry> cache = new LinkedHashMap<>(16, 0.75f, true);
-    private long cacheBytes;
 
     public SchemaResolver(SchemaSource source) {
         this(
@@ -72,7 +76,7 @@ public final class SchemaResolver {
     public SchemaResolver(SchemaSource source, Executor threads, long cacheBytesMax) {
         this.source = source;
         this.threads = threads;
-        this.cacheBytesMax = cacheBytesMax;
+        this.cache = new SchemaCache(Math.min(cacheBytesMax, CERTAIN_BYTES_MAX), cacheBytesMax);
     }
 
     /**
@@ -83,7 +87,7 @@ public final class SchemaResolver {
      * @return fails with COORDINATOR_UNAVAILABLE or OVERLOADED if the schemas cannot be loaded
      */
     public <T> CompletableFuture<T> run(Owner owner, LongSupplier heldBytes, Function<SchemaLookup, T> operation) {
-        return run(owner, heldBytes, operation, new SchemaLookup(this::cached, LOADS_MAX));
+        return run(owner, heldBytes, operation, new SchemaLookup(cache::get, LOADS_MAX));
     }
 
     private <T> CompletableFuture<T> run(
@@ -100,7 +104,7 @@ public final class SchemaResolver {
         }
         List<SchemaKey> keys = lookup.pending();
         Executor executor = Tenant.current().on(threads);
-        long bytes = heldBytes.getAsLong() + lookup.heldBytes() + (long) ENTRY_BYTES * keys.size();
+        long bytes = heldBytes.getAsLong() + lookup.heldBytes() + (long) SchemaCache.ENTRY_BYTES * keys.size();
         return waiting.track(bytes, OVERLOADED, () -> share(keys, owner, executor)
                         .thenApplyAsync(loaded -> run(owner, heldBytes, operation, lookup.complete(loaded)), executor))
                 .thenCompose(result -> result)
@@ -109,17 +113,14 @@ public final class SchemaResolver {
 
     /** Removes the entries that the registry no longer has. A failure changes nothing. */
     public void refresh() {
-        List<SchemaKey> all;
-        synchronized (this) {
-            all = List.copyOf(cache.keySet());
-        }
+        List<SchemaKey> all = cache.keys();
         CompletionStage<Void> done = CompletableFuture.completedFuture(null);
         for (int from = 0; from < all.size(); from += SchemaLookup.KEYS_MAX) {
             List<SchemaKey> keys = all.subList(from, Math.min(all.size(), from + SchemaLookup.KEYS_MAX));
             done = done.thenComposeAsync(previous -> source.probe(keys, Owner.NONE), threads)
                     .thenAccept(existing -> keys.stream()
                             .filter(key -> !existing.containsKey(key))
-                            .forEach(this::evict));
+                            .forEach(cache::remove));
         }
     }
 
@@ -152,7 +153,7 @@ public final class SchemaResolver {
     private CompletionStage<Map<SchemaKey, Entry>> load(List<SchemaKey> keys, Owner owner, Executor executor) {
         Map<SchemaKey, Entry> found = new HashMap<>();
         List<SchemaKey> missing = new ArrayList<>();
-        keys.forEach(key -> cached(key).ifPresentOrElse(entry -> found.put(key, entry), () -> missing.add(key)));
+        keys.forEach(key -> cache.get(key).ifPresentOrElse(entry -> found.put(key, entry), () -> missing.add(key)));
         if (missing.isEmpty()) {
             return CompletableFuture.completedFuture(found);
         }
@@ -187,7 +188,7 @@ public final class SchemaResolver {
         long bytes = 0;
         for (SchemaKey key : ids.keySet()) {
             ResolvedSchema text = texts.get(ids.get(key));
-            Entry entry = text == null ? Entry.UNKNOWN : cached(key).orElseGet(() -> add(key, parse(text)));
+            Entry entry = text == null ? Entry.UNKNOWN : cache.get(key).orElseGet(() -> add(key, parse(text)));
             found.put(key, entry);
             bytes += entry.sizeBytes();
             if (bytes >= SchemaLookup.BYTES_MAX) {
@@ -206,27 +207,8 @@ public final class SchemaResolver {
         }
     }
 
-    private synchronized Optional<Entry> cached(SchemaKey key) {
-        return Optional.ofNullable(cache.get(key));
-    }
-
-    private synchronized Entry add(SchemaKey key, Entry entry) {
-        evict(key);
+    private Entry add(SchemaKey key, Entry entry) {
         cache.put(key, entry);
-        cacheBytes += weight(entry);
-        while (cacheBytes > cacheBytesMax) {
-            evict(cache.keySet().iterator().next());
-        }
         return entry;
-    }
-
-    private synchronized void evict(SchemaKey key) {
-        Entry removed = cache.remove(key);
-        cacheBytes -= removed == null ? 0 : weight(removed);
-    }
-
-    /** One schema of any size fits, with room for its registrations. Otherwise, every request would parse it. */
-    private long weight(Entry entry) {
-        return ENTRY_BYTES + Math.min(entry.sizeBytes(), cacheBytesMax / 4 * 3);
     }
 }

@@ -3,31 +3,48 @@ package io.millrace.coordinator.share;
 import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.controller.setting.Setting;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.PartitionLimit;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.error.RequestError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
+import io.millrace.raft.log.Retention;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 
 /** The lookup of dead-letter topics, which creates the missing ones. Thread-safe. */
 public final class DeadLetterTopics {
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
     /** These override the broker's defaults for new topics, which could drop dead letters. */
-    private static final Map<String, String> SETTINGS =
-            Map.of("deduplication.window.ms", "off", "flush.policy", "commit");
+    private static final Map<String, String> FIXED = Map.of("deduplication.window.ms", "off", "flush.policy", "commit");
+
+    /** Dead letters have the same content as the records of their source, and need the same durability. */
+    private static final List<Setting<?>> INHERITED = List.of(
+            TopicSetting.COMPRESSION_TYPE,
+            TopicSetting.COMPRESSION_TYPES,
+            TopicSetting.COMPRESSION_THRESHOLD_BYTES,
+            TopicSetting.MIN_INSYNC_REPLICAS);
 
     private final Supplier<ClusterMetadata> metadata;
     private final ControllerClient controller;
+    private final Supplier<Retention> defaultRetention;
 
-    public DeadLetterTopics(Supplier<ClusterMetadata> metadata, ControllerClient controller) {
+    /** @param defaultRetention supplies the broker's current limits for topics that set none */
+    public DeadLetterTopics(
+            Supplier<ClusterMetadata> metadata, ControllerClient controller, Supplier<Retention> defaultRetention) {
+        this.defaultRetention = defaultRetention;
         this.metadata = metadata;
         this.controller = controller;
     }
@@ -71,10 +88,43 @@ public final class DeadLetterTopics {
                     + allowance.partitionsMax() + " partitions; delete topics, or create it as a super user";
             return CompletableFuture.failedFuture(new RequestError.PolicyViolation(problem).asException());
         }
-        return controller.create(name, 1, source.replicasMin(), List.of(), SETTINGS, allowance, false, TIMEOUT);
+        Map<String, String> settings = settingsFor(source.settings(), source.replicasMin(), defaultRetention.get());
+        return controller.create(name, 1, source.replicasMin(), List.of(), settings, allowance, false, TIMEOUT);
     }
 
-    /** An owner at its fair share still gets dead-letter topics, but no nested ones. */
+    /**
+     * Returns the overrides of a new dead-letter topic. It inherits a retention limit from its source only if that
+     * limit keeps at least as much as the broker's default. A dead letter waits for an operator, so it must not expire
+     * early just because the source's records are short-lived.
+     *
+     * <p>Apart from {@link #INHERITED}, the source's other settings do not apply. Compaction and deduplication would
+     * drop dead letters. Limits on sizes, timestamps and schemas are meant for producers. Tiering cannot be turned off
+     * again, so an operator decides on it.
+     */
+    static Map<String, String> settingsFor(Map<String, String> sourceOverrides, int replicas, Retention byDefault) {
+        TopicSettings source = TopicSettings.of(sourceOverrides);
+        Set<String> inherited = INHERITED.stream().map(Setting::name).collect(Collectors.toCollection(HashSet::new));
+        if (source.retentionMillis().orElse(Long.MIN_VALUE) >= byDefault.maxAgeMillis()) {
+            inherited.add(TopicSetting.RETENTION_MS.name());
+        }
+        if (source.retentionBytes().orElse(Long.MIN_VALUE) >= byDefault.maxBytes()) {
+            inherited.add(TopicSetting.RETENTION_BYTES.name());
+        }
+        Map<String, String> settings = new TreeMap<>(sourceOverrides);
+        settings.keySet().retainAll(inherited);
+        // The controller refuses a topic that requires more replicas than it has.
+        settings.replace(
+                TopicSetting.MIN_INSYNC_REPLICAS.name(),
+                Integer.toString(Math.min(source.minInSyncReplicas(), replicas)));
+        settings.putAll(FIXED);
+        return settings;
+    }
+
+    /**
+     * Returns how many partitions the source's owner may have with the new topic. An owner that has used up its fair
+     * share still needs dead-letter topics, so it may have 60 % of the cluster's limit. The dead-letter topic of a
+     * dead-letter topic, such as {@code t.dlq.dlq}, must fit into the fair share.
+     */
     private static long partitionsMax(TopicMetadata source, ClusterMetadata cluster) {
         long total = PartitionLimit.of(cluster);
         if (TopicName.deadLetterSource(source.name()).isEmpty()) {
@@ -82,7 +132,7 @@ public final class DeadLetterTopics {
         }
         long others = cluster.topics().values().stream()
                 .filter(topic -> !topic.owner().equals(source.owner()))
-                .mapToLong(TopicMetadata::partitionCount)
+                .mapToLong(PartitionAllowance::weightOf)
                 .sum();
         return Capacity.fairShare(total, others);
     }

@@ -11,15 +11,18 @@ import io.millrace.coordinator.transfer.model.WriteId;
 import io.millrace.coordinator.transfer.model.WriteResult;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.capacity.PerOwner;
+import io.millrace.node.security.RunAs;
 import io.millrace.node.security.quota.RateQuota;
 import io.millrace.node.security.quota.Throttle;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -84,6 +87,9 @@ final class DeadLetterWriter {
                 .map(ShareEffect.FailedMessage::location)
                 .toList();
         TopicMetadata source = topics.find(effect.topicId()).orElse(null);
+        if (source != null && !effect.namedTopic().isEmpty()) {
+            requireRights(effect, source.name());
+        }
         CompletionStage<Set<MessageLocation>> lost = source == null
                 ? CompletableFuture.completedFuture(Set.copyOf(messages))
                 : (effect.namedTopic().isEmpty()
@@ -91,10 +97,46 @@ final class DeadLetterWriter {
                                 : CompletableFuture.completedFuture(targets.named(
                                         effect.namedTopic(),
                                         messages.get(0).partition().partition())))
+                        .thenApply(this::requireStorage)
                         .thenCompose(target -> reader.as(access.payer(effect.runAs()))
                                 .read(messages, 2 * WriteId.BATCH_BYTES_MAX, OptionalLong.empty())
                                 .thenCompose(records -> append(effect, source.name(), target, records)));
         return lost.thenApply(locations -> new ShareResult.DeadLettersWritten(effect.group(), effect.id(), locations));
+    }
+
+    /**
+     * Checks the rights at every attempt, because the rules and the group's topics can change. The consumer's rights
+     * would prove nothing, because another user may have named the topic. A topic's own dead-letter topic needs no
+     * check: no user chooses it, and only the readers of the source can read it.
+     */
+    private void requireRights(ShareEffect.WriteDeadLetters effect, String source) {
+        Optional<String> denial = access.denial(effect.author(), Operation.WRITE, effect.namedTopic())
+                .or(() -> access.denial(effect.author(), Operation.READ, source))
+                .or(() -> effect.isAuthorAssumed() ? denialOfTargetOwner(effect, source) : Optional.empty());
+        if (denial.isPresent()) {
+            throw new ScopedFailure(
+                    ShareResult.FailureScope.TARGET,
+                    "cannot write to " + effect.namedTopic() + ": " + denial.get()
+                            + "; grant the right, or set dead.letter.topic again as a user that has it");
+        }
+    }
+
+    /**
+     * Checks that the target's owner may read the source. The rights of the group's creator are not enough, because
+     * release 2.2.0 let a user name its own topic in a group that a super user had created.
+     */
+    private Optional<String> denialOfTargetOwner(ShareEffect.WriteDeadLetters effect, String source) {
+        return access.metadata()
+                .get()
+                .topic(effect.namedTopic())
+                .map(target -> new RunAs(new Owner(target.owner(), false), "", ""))
+                .flatMap(owner -> access.denial(owner, Operation.READ, source));
+    }
+
+    /** Fails the attempt while the target's owner is over its storage quota. The dead letters then wait. */
+    private PartitionKey requireStorage(PartitionKey target) {
+        topics.find(target.topicId()).ifPresent(access.quotas().storage()::require);
+        return target;
     }
 
     /** Returns the messages whose records no longer exist. */

@@ -21,7 +21,6 @@ import io.millrace.coordinator.transfer.BackgroundAccess;
 import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.coordinator.transfer.PartitionReader;
 import io.millrace.coordinator.transfer.TopicResolver;
-import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.error.ApiError;
 import java.util.Optional;
 import java.util.Set;
@@ -63,13 +62,13 @@ public final class ShareCoordinator
             PartitionReader reader,
             SchemaResolver schemas,
             InternalProducer producer,
-            ControllerClient controller,
+            DeadLetterTopics deadLetterTopics,
             BackgroundAccess access) {
         TopicResolver topics = new TopicResolver(metadata);
         scanner.complete(new ShareScanner(topics, reader, schemas, access, counter));
         deadLetters.complete(new DeadLetterWriter(
                 topics,
-                new DeadLetterTopics(metadata, controller),
+                deadLetterTopics,
                 owner -> new MessageReader(reader.as(owner), /* readCommitted= */ false),
                 producer,
                 access));

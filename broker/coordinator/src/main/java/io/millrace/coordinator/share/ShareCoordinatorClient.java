@@ -111,13 +111,12 @@ public final class ShareCoordinatorClient {
     }
 
     /**
-     * Validates and changes settings. It compiles the expressions, so do not call it on an actor or I/O thread.
+     * Changes settings. The caller must {@link #validate} the change first.
      *
      * @param command names the group and the rules that apply
      */
     public CompletionStage<ShareReply.Described> alter(
             ShareCommand.Builder command, Map<String, String> changes, List<String> reset, long deadlineMillis) {
-        validate(changes, reset);
         command.getAlterBuilder().putAllChanges(changes).addAllReset(new TreeSet<>(reset));
         return sendOrCreate(command, deadlineMillis).thenApply(ShareReply::getDescribed);
     }
@@ -224,7 +223,7 @@ public final class ShareCoordinatorClient {
         return reply;
     }
 
-    /** Throws if a change of settings is invalid. It compiles the expressions. */
+    /** Throws if a change is invalid. It compiles the expressions, so do not call it on an actor or I/O thread. */
     public static void validate(Map<String, String> changes, List<String> reset) {
         ShareSettings.validate(changes, reset).ifPresent(error -> {
             throw error.asException();

@@ -39,7 +39,10 @@ import net.jpountz.xxhash.XXHash64;
 import net.jpountz.xxhash.XXHashFactory;
 import org.jspecify.annotations.Nullable;
 
-/** The performer of {@link ShareEffect.Scan}. Thread-safe. */
+/**
+ * The executor of {@link ShareEffect.Scan}. It reads records from a partition, applies the group's filter and
+ * expressions, and returns what the group needs to track the messages, without their payloads. Thread-safe.
+ */
 public final class ShareScanner {
     private static final int READ_BYTES = 1 << 20;
     private static final int READS_MAX = 4;
@@ -101,11 +104,22 @@ public final class ShareScanner {
                             && known.error() instanceof PartitionError.OffsetOutOfRange) {
                         return new ShareResult.Postponed(scan.group(), scan.id());
                     }
+                    // The runtime would repeat the same rescan, which would hold up the lanes on the local disk.
+                    if (!scan.offsets().isEmpty()
+                            && ApiException.unwrap(thrown) instanceof ApiException known
+                            && known.error() instanceof PartitionError.RemoteStorageUnavailable outage
+                            && outage.localStartOffset() > scan.offset()) {
+                        return new ShareResult.StoreUnavailable(scan.group(), scan.id(), outage.localStartOffset());
+                    }
                     throw new CompletionException(ApiException.unwrap(thrown));
                 });
     }
 
-    /** Reads again while that is likely to fit, because the next scan has to wait until this one is committed. */
+    /**
+     * Reads from an offset, and continues with further reads while it has found at most half of the wanted records. A
+     * rescan continues until it has passed its last offset. Several reads in one scan are faster than several scans,
+     * because the next scan starts only when the result of this one is committed.
+     */
     private CompletionStage<ShareResult.Scanned> readFrom(
             ShareEffect.Scan scan, TopicMetadata topic, long offset, int recordsMax, int readsMax) {
         record Step(ShareResult.Scanned scanned, boolean mayContinue) {}
@@ -113,7 +127,7 @@ public final class ShareScanner {
         Function<ReadResult, CompletionStage<Step>> evaluate =
                 read -> schemas.run(access.payer(scan.runAs()), () -> READ_BYTES + read.heapBytes(), lookup -> {
                     ShareResult.Scanned scanned = select(scan, topic, read, lookup);
-                    // A read that has reached its cost limit ends the scan.
+                    // If select() has stopped early, because the records needed too many schemas, the scan ends here.
                     return new Step(
                             scanned, scanned.nextOffset() == read.nextOffset() && read.nextOffset() < read.endOffset());
                 });
@@ -139,7 +153,10 @@ public final class ShareScanner {
         });
     }
 
-    /** Drops the rest if retention has advanced, so that the next scan counts the lost records. */
+    /**
+     * Combines the results of two reads. If retention has advanced between them, the second result is dropped. The
+     * group counts lost records only at the start of a scan, so it would not notice a gap between the reads.
+     */
     private static ShareResult.Scanned join(ShareResult.Scanned first, ShareResult.Scanned rest) {
         if (rest.logStartOffset() != first.logStartOffset()) {
             return first;
@@ -154,7 +171,10 @@ public final class ShareScanner {
         return !scan.filter().isEmpty() || scan.redrivenTopicId() != 0;
     }
 
-    /** A scan is charged only for the records that it skips. The others are charged when they are delivered or fail. */
+    /**
+     * Waits for the consumer's fetch quota if the scan can skip records, and returns false if the wait times out. A
+     * scan is charged only for the records that it skips. The others are charged when they are delivered or fail.
+     */
     private CompletionStage<Boolean> awaitQuota(ShareEffect.Scan scan) {
         return !skipsRecords(scan)
                 ? CompletableFuture.completedFuture(true)
@@ -166,6 +186,7 @@ public final class ShareScanner {
                 || access.denial(scan.runAs(), Operation.READ, topic.name()).isEmpty();
     }
 
+    /** Returns a result without messages, whose next offset is the given one. */
     private static ShareResult nothingBefore(ShareEffect.Scan scan, long offset) {
         return new ShareResult.Scanned(scan.group(), scan.id(), List.of(), offset, 0);
     }
@@ -193,7 +214,8 @@ public final class ShareScanner {
                 messages.add(message.build());
             }
         }
-        // The failures of a rescan were counted when the cursor passed their records.
+        // A rescan does not count failures, because the cursor has counted them for the same records. While schemas are
+        // pending, this method will run again, so it must neither count nor charge anything yet.
         if (scan.offsets().isEmpty() && !lookup.hasPending()) {
             counter.accept(Outcome.FILTER_FAILED, classifier.filterFailures());
             counter.accept(Outcome.PRIORITY_FAILED, classifier.level.failures());
@@ -257,7 +279,8 @@ public final class ShareScanner {
     }
 
     private static long hash(TopicMetadata topic, @Nullable Bytes key) {
-        // The seed is not the topic id, because a backup carries the hashes to a cluster with other ids.
+        // The hash is odd, because 0 means that there is no key. The seed is not the topic id, because a backup carries
+        // the hashes to a cluster with other ids.
         return key == null
                 ? 0
                 : KEY_HASH.hash(

@@ -3,6 +3,7 @@ package io.millrace.coordinator.transaction;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
 import io.millrace.coordinator.transfer.TopicResolver;
+import io.millrace.node.capacity.Owner;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.protocol.PartitionKey;
@@ -42,9 +43,9 @@ public final class MarkerWriter {
                         : CompletableFuture.completedFuture(null));
     }
 
-    CompletionStage<?> write(String group, TransactionMarker marker) {
+    CompletionStage<?> write(String group, TransactionMarker marker, Owner owner) {
         return groups.endTransaction(
-                group, marker.producerId(), marker.transactionNumber(), marker.commit(), deadlineMillis());
+                group, marker.producerId(), marker.transactionNumber(), marker.commit(), owner, deadlineMillis());
     }
 
     private long deadlineMillis() {

@@ -5,6 +5,7 @@ import io.millrace.coordinator.format.TransactionCommand.Participation;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
 import io.millrace.coordinator.group.GroupCoordinatorClient.PendingTransaction;
 import io.millrace.coordinator.transaction.state.Participants;
+import io.millrace.node.capacity.Owner;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
@@ -172,6 +173,7 @@ public final class OrphanedTransactionResolver {
                                         orphan.producerId(),
                                         orphan.transactionNumber(),
                                         false,
+                                        Owner.NONE,
                                         deadline)
                                 .thenRun(() -> report(
                                         false, orphan.producerId(), "group " + ClientText.escape(orphan.group()))));

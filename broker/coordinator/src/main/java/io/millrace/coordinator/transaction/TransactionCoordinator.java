@@ -132,7 +132,7 @@ public final class TransactionCoordinator
             return markers.thenCompose(writer -> writer.write(it.partition(), it.marker()))
                     .thenApply(done -> Optional.of(it.result()));
         } else if (effect instanceof TransactionEffect.GroupMarker it) {
-            return markers.thenCompose(writer -> writer.write(it.group(), it.marker()))
+            return markers.thenCompose(writer -> writer.write(it.group(), it.marker(), it.owner()))
                     .thenApply(done -> Optional.of(it.result()));
         } else if (effect instanceof TransactionEffect.CountOutcome it) {
             onDecided.accept(it.outcome());

@@ -1,5 +1,6 @@
 package io.millrace.coordinator.transaction;
 
+import com.google.protobuf.InvalidProtocolBufferException;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.Fence;
@@ -22,6 +23,8 @@ import io.millrace.partition.producer.OpenTransaction;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.TransactionDescription;
+import io.millrace.protocol.v1.TransactionLinks;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -162,6 +165,41 @@ public final class TransactionCoordinatorClient {
                 .reduce((first, second) -> first.thenCombine(
                         second, (some, more) -> some.isEmpty() || more.isEmpty() ? "" : some + " " + more))
                 .orElseThrow());
+    }
+
+    /**
+     * Returns what the commits since a version of {@link #pauseCommits} have connected, or empty if a coordinator does
+     * not know that.
+     *
+     * @param pauseId names a pause that has ended
+     */
+    public CompletionStage<Optional<TransactionLinks>> linksSince(
+            String pauseId, Fence fence, String version, long deadlineMillis) {
+        List<String> versions = List.of(version.split(" ", -1));
+        return topic(deadlineMillis).thenCompose(topic -> IntStream.range(0, topic.partitionCount())
+                .mapToObj(partition -> {
+                    var command = command("")
+                            .setPauseId(pauseId)
+                            .setPauseCommitsMillis(0)
+                            .setLinksSince(partition < versions.size() ? versions.get(partition) : "")
+                            .build();
+                    return coordinators
+                            .send(topic, partition, command, CommandKind.READ, fence, Long.MAX_VALUE, deadlineMillis)
+                            .thenApply(TransactionCoordinatorClient::linksOf);
+                })
+                .reduce((first, second) -> first.thenCombine(
+                        second,
+                        (some, more) -> some.flatMap(known ->
+                                more.map(it -> known.toBuilder().mergeFrom(it).build()))))
+                .orElseThrow());
+    }
+
+    private static Optional<TransactionLinks> linksOf(TransactionReply reply) {
+        try {
+            return reply.hasLinks() ? Optional.of(TransactionLinks.parseFrom(reply.getLinks())) : Optional.empty();
+        } catch (InvalidProtocolBufferException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     /** Aborts the open transaction of an id for an operator, or resets an id whose state is damaged. */

@@ -1,5 +1,6 @@
 package io.millrace.coordinator.transfer;
 
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
@@ -44,7 +45,7 @@ public final class InternalProducer {
     /** Space for the headers that a coordinator adds. Frames are at least 64 KiB larger than requests. */
     private static final int EXTRA_BYTES = 16 << 10;
 
-    private final TransferPool pool = new TransferPool("internal-producer");
+    private final TransferPool pool = new TransferPool("internal-producer", HeapBudget.COORDINATOR_WORK.bytes() / 8);
     private final Supplier<ClusterMetadata> metadata;
     private final TopicResolver topics;
     private final PartitionGateway gateway;

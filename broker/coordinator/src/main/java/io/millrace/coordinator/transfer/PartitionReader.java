@@ -1,5 +1,6 @@
 package io.millrace.coordinator.transfer;
 
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.transfer.model.ReadResult;
 import io.millrace.node.capacity.CapacityUsage;
@@ -52,13 +53,20 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
     /** Sparse offsets can need far more bytes than they return. This bounds the duration of {@link #scanAt}. */
     private static final long SCAN_FETCHED_BYTES_MAX = 8 << 20;
 
+    /** How often a read fetches again because the pool was full, before it fails. */
+    private static final int REFETCHES_MAX = 8;
+
     private final TransferPool pool;
     private final TopicResolver topics;
     private final PartitionGateway gateway;
     private final boolean readCommitted;
 
     public PartitionReader(Supplier<ClusterMetadata> metadata, PartitionGateway gateway) {
-        this(new TransferPool("internal-reader"), new TopicResolver(metadata), gateway.withoutMetrics(), true);
+        this(
+                new TransferPool("internal-reader", HeapBudget.COORDINATOR_WORK.bytes() / 4),
+                new TopicResolver(metadata),
+                gateway.withoutMetrics(),
+                true);
     }
 
     private PartitionReader(TransferPool pool, TopicResolver topics, PartitionGateway gateway, boolean readCommitted) {
@@ -97,8 +105,7 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
             int bytesMax,
             long waitMillis,
             Function<ReadResult, T> then) {
-        return pool.submit(
-                0, () -> fetch(partition, new Selection(offset, null, recordsMax, bytesMax), waitMillis, then));
+        return pool.submit(() -> fetch(partition, new Selection(offset, null, recordsMax, bytesMax), waitMillis, then));
     }
 
     /** Like {@link #read}, but the records are slices of their batches, and keep those in memory. */
@@ -112,15 +119,13 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
         Selection selection = new Selection(offset, null, recordsMax, bytesMax);
         selection.copies = false;
         selection.endOffset = offset + Math.min(recordsMax, Long.MAX_VALUE - offset);
-        return pool.submit(0, () -> fetch(partition, selection, waitMillis, then));
+        return pool.submit(() -> fetch(partition, selection, waitMillis, then));
     }
 
     /** Reads the records at some offsets. Those from the result's next offset on did not fit, or are not stable yet. */
     public CompletionStage<ReadResult> readAt(PartitionKey partition, List<Long> offsets, int bytesMax) {
-        return pool.submit(
-                0,
-                () -> readAt(
-                        partition, offsets.stream().mapToLong(Long::longValue).toArray(), bytesMax, false));
+        return pool.submit(() ->
+                readAt(partition, offsets.stream().mapToLong(Long::longValue).toArray(), bytesMax, false));
     }
 
     /**
@@ -147,7 +152,7 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
     public <T> CompletionStage<T> scanAt(
             PartitionKey partition, long[] offsets, int bytesMax, Function<ReadResult, T> then) {
         return pool.submit(
-                0, () -> fetch(partition, new Selection(offsets[0], offsets, offsets.length, bytesMax), 0, then));
+                () -> fetch(partition, new Selection(offsets[0], offsets, offsets.length, bytesMax), 0, then));
     }
 
     /**
@@ -212,21 +217,32 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
                         PartitionReply.Fetched fetched = (PartitionReply.Fetched) reply;
                         // The charge ends before the next fetch does. Otherwise, a long read would fill the pool by
                         // itself.
-                        return pool.submit(
+                        return pool.trySubmit(
                                         fetched.batches().sizeBytes(),
                                         () -> CompletableFuture.completedFuture(
                                                 decode(partition, selection, fetched, then)))
-                                .thenCompose(rest -> rest);
+                                .map(decoded -> decoded.thenCompose(rest -> rest))
+                                .orElseGet(() -> refetch(partition, selection, then));
                     } else if (ApiException.unwrap(thrown) instanceof ApiException known
                             && known.error() instanceof PartitionError.OffsetOutOfRange range
                             && from < range.earliest()) {
                         // Retention has overtaken the reader. The caller sees the gap in the log start offset.
                         selection.next = range.earliest();
-                        return pool.submit(0, () -> fetch(partition, selection, 0, then));
+                        return pool.submit(() -> fetch(partition, selection, 0, then));
                     }
                     return CompletableFuture.failedFuture(thrown);
                 })
                 .thenCompose(stage -> stage);
+    }
+
+    /**
+     * Repeats a fetch whose batches were dropped. It runs after the tasks that hold the tenant's memory. Reserving the
+     * memory before each fetch would instead let a few long polls or unreachable leaders stop all other reads.
+     */
+    private <T> CompletionStage<T> refetch(PartitionKey partition, Selection selection, Function<ReadResult, T> then) {
+        return selection.refetches++ < REFETCHES_MAX
+                ? pool.submit(() -> fetch(partition, selection, 0, then))
+                : pool.overloaded();
     }
 
     /** Prefers this broker's replica. Only the leader is trusted with an empty result, because a follower can lag. */
@@ -299,6 +315,7 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
         boolean sizesAreKnown;
 
         long fetchedBytes;
+        int refetches;
 
         /** The stored size of a record: a guess at first, and then that in the latest batch. */
         long recordBytes = 1_024;

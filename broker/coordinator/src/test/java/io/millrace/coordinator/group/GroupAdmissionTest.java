@@ -84,6 +84,7 @@ class GroupAdmissionTest {
 
     @Test
     void membersAndOffsetsAreLimitedInBytesButExistingOnesKeepWorking() throws IOException {
+        limits = new GroupStateMachine.Limits(8, 100, 1_000_000, 0, 0, 23_000);
         String metadata = "x".repeat(1_500);
         accept(Owner.NONE, commit("b", "", 0, ""));
         accept(

@@ -30,7 +30,9 @@ import io.millrace.coordinator.group.state.MemberSettings;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorActor;
+import io.millrace.coordinator.runtime.CoordinatorMemory;
 import io.millrace.coordinator.runtime.CoordinatorSettings;
+import io.millrace.coordinator.runtime.QueueMemory;
 import io.millrace.node.CaughtUpView;
 import io.millrace.node.capacity.CapacityRegistry;
 import io.millrace.node.capacity.Owner;
@@ -115,8 +117,10 @@ class GroupCoordinatorTest {
                         view,
                         () -> nowMillis,
                         () -> nowMillis,
-                        new CoordinatorSettings.Limits(checkpointBytes, 1, 16 << 20, 100),
+                        new CoordinatorSettings.Limits(checkpointBytes, 1),
                         new CapacityRegistry(),
+                        new CoordinatorMemory(1L << 40, 1),
+                        new QueueMemory(16 << 20),
                         (topic, number, offset, reason) -> {}),
                 ready::incrementAndGet));
     }

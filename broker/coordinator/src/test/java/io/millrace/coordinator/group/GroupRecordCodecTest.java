@@ -9,6 +9,7 @@ import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.classic.ClassicMember;
 import io.millrace.coordinator.format.StoredGroupRecord;
 import io.millrace.coordinator.format.StoredKafkaConsumer;
+import io.millrace.coordinator.format.StoredLastMarker;
 import io.millrace.coordinator.format.StoredPendingOffset;
 import io.millrace.coordinator.group.state.GroupRecords;
 import io.millrace.coordinator.group.state.GroupTable;
@@ -69,7 +70,9 @@ class GroupRecordCodecTest {
                                 .build()),
                 "4a13 0809 1003 1a0b 0a0408071001 1005 1a0178 2002");
         assertFormat(GroupRecords.pendingOffsetTombstone("g", 9, PARTITION), "520a 0809 1a06 0a0408071001");
-        assertFormat(GroupRecords.marker("g", 9, 3, 0), "5a04 0809 1003");
+        var marker = StoredLastMarker.newBuilder().setProducerId(9).setTransactionNumber(3);
+        assertFormat(GroupRecords.marker("g", marker.build()), "5a04 0809 1003");
+        assertFormat(GroupRecords.marker("g", marker.setAccount("u").build()), "5a07 0809 1003 220175");
         assertFormat(GroupRecords.markerTombstone("g", 0), "6000");
         assertFormat(GroupRecords.barrier("g"), "6a00");
     }

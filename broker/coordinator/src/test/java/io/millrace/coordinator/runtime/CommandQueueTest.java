@@ -12,12 +12,14 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class CommandQueueTest {
+    private static final int BYTES_MAX = 1 << 20;
     private static final Tenant EVE = new Tenant("eve");
     private static final Tenant BOB = new Tenant("bob");
 
     private final AtomicLong clock = new AtomicLong();
     private final Deque<Runnable> mailbox = new ArrayDeque<>();
-    private final CommandQueue queue = new CommandQueue(clock::get, () -> mailbox.add(this::runNext));
+    private final CommandQueue queue =
+            new CommandQueue(new QueueMemory(BYTES_MAX), clock::get, () -> mailbox.add(this::runNext));
     private final List<String> handled = new ArrayList<>();
 
     @Test
@@ -45,7 +47,7 @@ class CommandQueueTest {
     void onePrincipalCannotFillTheQueue() {
         queue.offer(EVE, 1, clock::incrementAndGet);
 
-        assertThat(queue.offer(EVE, CommandQueue.BYTES_MAX / 2, () -> {})).isTrue();
+        assertThat(queue.offer(EVE, BYTES_MAX / 2, () -> {})).isTrue();
         assertThat(queue.offer(EVE, 1, () -> {})).isFalse();
         assertThat(queue.offer(BOB, 1, () -> {})).isTrue();
     }

@@ -11,6 +11,7 @@ import com.google.protobuf.Message;
 import com.google.protobuf.StringValue;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.quorum.MetadataView;
 import io.millrace.coordinator.format.Fence;
 import io.millrace.coordinator.format.ListItems;
 import io.millrace.coordinator.format.StalledWritesCommand;
@@ -38,7 +39,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -60,7 +63,9 @@ class CoordinatorActorTest {
     /** The committed batches, by base offset. */
     private final TreeMap<Long, Payload> log = new TreeMap<>();
 
+    private final MetadataView view = new MetadataView();
     private ClusterMetadata metadata = ClusterMetadata.EMPTY;
+    private QueueMemory queues = new QueueMemory(1 << 20);
     private long logEnd;
     private final AtomicLong wallMillis = new AtomicLong();
     private long lastRequest;
@@ -70,6 +75,9 @@ class CoordinatorActorTest {
     void stopCoordinator() {
         KIT.stop(coordinator);
         TYPE.attempts.clear();
+        assertThat(queues.capacities())
+                .as("a stopped coordinator releases everything")
+                .allMatch(it -> it.used() == 0);
     }
 
     @AfterAll
@@ -145,12 +153,15 @@ class CoordinatorActorTest {
     }
 
     private void start(long checkpointBytes) {
+        CaughtUpView.change(view, metadata);
         var settings = new CoordinatorSettings(
-                CaughtUpView.of(metadata),
+                view,
                 () -> 0,
                 wallMillis::get,
-                new CoordinatorSettings.Limits(checkpointBytes, 2, 1 << 20, 2),
+                new CoordinatorSettings.Limits(checkpointBytes, 2),
                 new CapacityRegistry(),
+                new CoordinatorMemory(1L << 40, 1),
+                queues,
                 (topic, number, offset, reason) -> unreadable.add(reason));
         coordinator = KIT.spawn(CoordinatorActor.create(
                 TYPE, new ReplicaId(TYPE.topic(), 5, 0, 1), TERM, partition.ref(), settings, () -> {}));
@@ -168,8 +179,12 @@ class CoordinatorActorTest {
     }
 
     private long send(Message command) {
+        return sendAs("", command);
+    }
+
+    private long sendAs(String tenant, Message command) {
         coordinator.tell(new PartitionCommand.Coordinate(
-                ++lastRequest, CommonMessages.call(command, Owner.NONE, ""), 5_000, client.ref()));
+                ++lastRequest, CommonMessages.call(command, Owner.NONE, tenant), 5_000, client.ref()));
         return lastRequest;
     }
 
@@ -316,6 +331,47 @@ class CoordinatorActorTest {
     }
 
     @Test
+    void uncommittedRecordsStopOnlyTheirOwnTenant() {
+        start();
+        long large = sendAs("eve", Verb.PUT.of("a", "x".repeat(2 << 20)));
+        ProduceInTerm write = expectWrite();
+
+        client.expectMessage(new PartitionReply.Overloaded(sendAs("eve", Verb.PUT.of("b", "1")), 1 << 20));
+        long small = sendAs("bob", Verb.PUT.of("c", "2"));
+        commit(write);
+        commit(expectWrite());
+
+        expectResponse(large, "");
+        expectResponse(small, "");
+        expectResponse(sendAs("eve", Verb.GET.of("b")), "");
+    }
+
+    @Test
+    void metadataChangesWaitForTheRecordsOfThePreviousOneAndAreMerged() {
+        start();
+        expectResponse(send(Verb.GET.of("metadata")), "");
+        for (long index = 1; index <= 3; index++) {
+            CaughtUpView.change(
+                    view,
+                    new ClusterMetadata(
+                            Optional.of("c"),
+                            1,
+                            OptionalInt.of(1),
+                            new TreeMap<>(),
+                            new TreeSet<>(),
+                            new TreeMap<>(),
+                            index));
+        }
+        ProduceInTerm first = expectWrite();
+        expectIdle();
+
+        commit(first);
+        commit(expectWrite());
+
+        expectResponse(send(Verb.GET.of("metadata")), "3");
+    }
+
+    @Test
     void deferredResponseIsSentWhenItsCompletionIsCommitted() {
         start();
         long waiting = send(Verb.AWAIT.of("a"));
@@ -331,6 +387,7 @@ class CoordinatorActorTest {
 
     @Test
     void deferredRequestGetsItsFallbackWhenReplacedOverTheLimitOrExpired() {
+        queues = new QueueMemory(3_000); // enough for two deferred requests
         start();
         long replaced = send(Verb.AWAIT.of("a"));
         long a = send(Verb.AWAIT.of("a"));
@@ -488,7 +545,9 @@ class CoordinatorActorTest {
     void attemptsInFlightAreLimited() throws InterruptedException {
         List<CoordinatorLog.Entry> entries = new ArrayList<>();
         for (int i = 0; i <= EffectQueue.IN_FLIGHT_MAX; i++) {
-            entries.add(CoordinatorLog.Entry.of(TYPE, new KeyValueCoordinator.Pair("k" + (10_000 + i), "pending")));
+            String key = "k" + (10_000 + i);
+            entries.addAll(
+                    CoordinatorLog.Entry.allOf(TYPE, key, List.of(new KeyValueCoordinator.Pair(key, "pending"))));
         }
         append(CoordinatorLog.encode(entries, 0), entries.size());
         start();

@@ -200,7 +200,11 @@ final class KeyValueCoordinator
                     .<Effect>map(Finish::new)
                     .toList();
             resumed = true;
-            return new StateChange<>(List.of(), List.of(), unfinished);
+            long index = metadata.appliedIndex();
+            List<Pair> records = index == 0
+                    ? List.of()
+                    : put("metadata", Long.toString(index)).records();
+            return new StateChange<>(records, List.of(), unfinished);
         }
 
         @Override

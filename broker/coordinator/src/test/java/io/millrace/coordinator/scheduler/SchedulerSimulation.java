@@ -97,7 +97,7 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
         this.bug = bug;
         this.coordinator = new SimulatedCoordinator<>(
                 network,
-                new SchedulerCoordinator(new SchedulerStateMachine.Limits(10_000, 200, 1), this, this),
+                new SchedulerCoordinator(new SchedulerStateMachine.Limits(10_000, 200, 1), 20_000, this, this),
                 new RuntimeBug<>(
                         false, bug == Bug.EFFECT_BEFORE_COMMIT, false, false, this::isForgotten, record -> false),
                 (effect, report) -> later(() -> perform(effect, result -> later(() -> report.accept(result)))),

@@ -25,7 +25,9 @@ import io.millrace.coordinator.scheduler.state.SchedulerClock;
 import io.millrace.coordinator.scheduler.state.SchedulerEffect;
 import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
 import io.millrace.coordinator.scheduler.state.SchedulerTable;
+import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
+import io.millrace.node.capacity.SchedulerMemory;
 import io.millrace.node.error.DeliveryError;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.standby.ClusterRole.Kind;
@@ -369,6 +371,33 @@ class SchedulerStateMachineTest implements SchedulerClock {
         var loaded = new SchedulerStateMachine(table, new SchedulerStateMachine.Limits(100, 1_000, 1), this, 0);
         loaded.expire(now);
         assertThat(loaded.pending()).isEqualTo(1);
+    }
+
+    @Test
+    void messagesWaitersAndHistoryAreChargedToTheirSender() {
+        Capacity pool = new Capacity("pool", 20_000);
+        machine.capacities().forEach(capacity -> capacity.join(pool));
+        Owner eve = new Owner("User:eve", false);
+        List<Long> ids = new ArrayList<>();
+        for (int i = 0; i < 45; i++) {
+            SchedulerReply reply = machine.handle(request(0, 1_000_000, Optional.empty(), 0), eve, now)
+                    .reply();
+            if (reply.hasStored()) {
+                ids.add(reply.getStored().getFirstId());
+            }
+            var poll = on(TOPIC);
+            poll.getAwaitChecksBuilder().setProducerGroup("g").setWaitKey("w" + i);
+            machine.handle(poll.build(), eve, now);
+        }
+        assertThat(ids).hasSizeBetween(10, 20);
+        assertThat(pool.heldBy(eve)).isBetween(9_000L, 10_000L);
+        assertThat(machine.handle(request(0, 1_000_000, Optional.empty(), 0), new Owner("User:bob", false), now)
+                        .reply())
+                .matches(SchedulerReply::hasStored);
+
+        ids.forEach(id -> handle(on(TOPIC).setCancel(id).build()));
+        advance(SchedulerStateMachine.WAIT_MILLIS_MAX + 1);
+        assertThat(pool.heldBy(eve)).isEqualTo(2 * SchedulerMemory.FINISHED_BYTES + SchedulerMemory.REQUEST_BYTES);
     }
 
     @Test

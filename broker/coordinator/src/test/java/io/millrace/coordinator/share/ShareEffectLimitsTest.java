@@ -15,14 +15,17 @@ import io.millrace.node.capacity.Owner;
 import io.millrace.node.capacity.PartitionLimit;
 import io.millrace.node.security.Authorizer;
 import io.millrace.node.security.RunAs;
+import io.millrace.node.security.authorization.AclAuthorizer;
 import io.millrace.node.security.quota.RateQuota;
 import io.millrace.node.security.quota.VirtualQuotas;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.security.Principal;
 import java.util.Collections;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
@@ -47,7 +50,8 @@ class ShareEffectLimitsTest {
         RateQuota quota = time.quotas().produce();
         var access = new BackgroundAccess(Authorizer.ALLOW_ALL, this::metadata, time.quotas());
         var writer = new DeadLetterWriter(resolver, null, null, null, access);
-        var write = new ShareEffect.WriteDeadLetters("g", 1, 1, new WriteId("w", 1), List.of(), EVE, 100, "", false);
+        var write = new ShareEffect.WriteDeadLetters(
+                "g", 1, 1, new WriteId("w", 1), List.of(), EVE, 100, "", false, EVE, false);
 
         assertThat(betweenThrottledRequests(quota, () -> writer.write(write)))
                 .isCompletedWithValueMatching(ShareResult.DeadLettersWritten.class::isInstance);
@@ -71,10 +75,26 @@ class ShareEffectLimitsTest {
     void deadLetterTopicIsRefusedAboveTheLimitOfItsOwner(String source, int percent) {
         TopicMetadata topic = addTopic(source, (int) (PartitionLimit.of(metadata()) * percent / 100));
 
-        var result =
-                new DeadLetterTopics(this::metadata, null).partitionFor(topic).toCompletableFuture();
+        var result = new DeadLetterTopics(this::metadata, null, null)
+                .partitionFor(topic)
+                .toCompletableFuture();
 
         assertThatThrownBy(result::join).hasMessageContaining(source + ".dlq");
+    }
+
+    @Test
+    void targetOfAnUnknownAuthorMustBelongToAReaderOfTheSource() {
+        addTopic("t", 1);
+        Principal admin = Principal.user("admin");
+        var authorizer = new AclAuthorizer(Set.of(admin), () -> metadata().security());
+        var access = new BackgroundAccess(authorizer, this::metadata, time.quotas());
+        var creator = new RunAs(Owner.of(admin, true), "", "");
+        var write = new ShareEffect.WriteDeadLetters(
+                "g", 1, 1, new WriteId("w", 1), List.of(), creator, 100, "t", true, creator, true);
+
+        var result = new DeadLetterWriter(resolver, null, null, null, access).write(write);
+
+        assertThatThrownBy(result.toCompletableFuture()::join).hasMessageContaining("User:eve lacks READ on topic t");
     }
 
     private CompletableFuture<ShareResult> betweenThrottledRequests(

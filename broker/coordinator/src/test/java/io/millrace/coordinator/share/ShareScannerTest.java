@@ -9,6 +9,7 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.schema.SchemaSource;
 import io.millrace.coordinator.share.state.Classification;
+import io.millrace.coordinator.share.state.MessageLocation;
 import io.millrace.coordinator.share.state.ShareEffect;
 import io.millrace.coordinator.share.state.ShareResult;
 import io.millrace.coordinator.transfer.BackgroundAccess;
@@ -41,6 +42,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -96,6 +98,10 @@ class ShareScannerTest {
                     RequestListener.NONE));
     private StoredRecord content = new StoredRecord(0, 0, null, VALUE, List.of());
     private long logStart;
+
+    /** Lower offsets are in an object store that is down. */
+    private long localStart;
+
     private long followerEnd = Long.MAX_VALUE;
     private long stableEnd = 1_000_000;
 
@@ -182,6 +188,31 @@ class ShareScannerTest {
                 .isEqualTo(offsets);
     }
 
+    @Test
+    void localPayloadsAreReadWhileTheObjectStoreIsDown() {
+        localStart = 1_000;
+        List<MessageLocation> leased = LongStream.of(5, 6, 1_000, 2_000)
+                .mapToObj(offset -> new MessageLocation(PARTITION, offset))
+                .toList();
+
+        Map<PartitionKey, Long> localStarts = new TreeMap<>();
+        var outcomes = new MessageReader(reader.as(Owner.NONE), true, false, localStarts::put)
+                .read(leased, 1 << 20, OptionalLong.of(50_000))
+                .toCompletableFuture()
+                .join();
+
+        assertThat(outcomes.subList(0, 2)).containsOnly(MessageReader.Missing.UNREAD);
+        assertThat(outcomes.subList(2, 4)).hasOnlyElementsOfType(MessageReader.Found.class);
+        assertThat(localStarts).containsOnly(Map.entry(PARTITION, 1_000L));
+    }
+
+    @Test
+    void rescanEndsWhileTheObjectStoreIsDown() {
+        localStart = 1_000;
+
+        assertThat(perform(BY_TENANT, 0, every(500, 4))).isEqualTo(new ShareResult.StoreUnavailable("g", 1, 1_000));
+    }
+
     private int rescanPrefix(Classification by, List<Long> offsets) {
         var result = scan(by, 0, offsets);
         assertThat(result.messages())
@@ -196,6 +227,10 @@ class ShareScannerTest {
     }
 
     private ShareResult.Scanned scan(Classification by, long redrivenTopicId, List<Long> offsets) {
+        return (ShareResult.Scanned) perform(by, redrivenTopicId, offsets);
+    }
+
+    private ShareResult perform(Classification by, long redrivenTopicId, List<Long> offsets) {
         var scanner = new ShareScanner(
                 new TopicResolver(() -> METADATA),
                 reader,
@@ -217,13 +252,16 @@ class ShareScannerTest {
                 0,
                 by,
                 offsets);
-        return (ShareResult.Scanned) scanner.scan(scan).toCompletableFuture().join();
+        return scanner.scan(scan).toCompletableFuture().join();
     }
 
     private PartitionReply.Fetched fetch(PartitionRequest.Fetch fetch) {
         fetches.add(fetch);
         if (fetch.offset() < logStart) {
             throw new PartitionError.OffsetOutOfRange("t", 0, fetch.offset(), logStart, stableEnd).asException();
+        }
+        if (fetch.offset() < localStart) {
+            throw new PartitionError.RemoteStorageUnavailable("t", 0, "down", localStart).asException();
         }
         var builder = new RecordBatchBuilder(1 << 20);
         for (int i = 0; i < 10; i++) {

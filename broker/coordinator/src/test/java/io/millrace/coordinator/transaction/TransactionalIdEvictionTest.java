@@ -13,6 +13,7 @@ import io.millrace.coordinator.transaction.state.Participants;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.coordinator.transaction.state.TransactionStateMachine;
 import io.millrace.coordinator.transaction.state.TransactionTable;
+import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.error.TransactionError;
@@ -30,6 +31,8 @@ class TransactionalIdEvictionTest {
 
     private final List<KeyedRecord<StoredTransactionRecord>> log = new ArrayList<>();
     private long now;
+    private int idsMax = 7;
+    private long poolBytes = Long.MAX_VALUE;
 
     @Test
     void newIdEvictsTheSamePrincipalsOldestIdleIdAndFencesItsProducer() throws IOException {
@@ -55,6 +58,38 @@ class TransactionalIdEvictionTest {
         assertThat(init(BOB, "bob-2", 7)).matches(TransactionReply::hasInitialized);
     }
 
+    @Test
+    void idleIdsTakeOnlyAPartOfTheirOwnersShareOfThePool() throws IOException {
+        idsMax = 1_000;
+        poolBytes = 100_000;
+        init(BOB, "bob", 1);
+        for (int i = 2; i < 30; i++) {
+            now += 60_000;
+            assertThat(init(EVE, "id" + i, i)).matches(TransactionReply::hasInitialized);
+        }
+
+        assertThat(replay().all()).containsKeys("bob", "id29").hasSizeBetween(4, 10);
+    }
+
+    @Test
+    void openTransactionEndsWhenThePoolIsFull() throws IOException {
+        init(EVE, "open", 1);
+        add("open", 1);
+        init(EVE, "idle", 2);
+        poolBytes = 0;
+
+        assertThat(init(BOB, "new", 3))
+                .extracting(TransactionMessages::errorOf)
+                .isInstanceOf(RequestError.FairShareExceeded.class);
+        assertThat(add("idle", 2))
+                .extracting(TransactionMessages::errorOf)
+                .isInstanceOf(RequestError.FairShareExceeded.class);
+        assertThat(add("open", 1)).as("a known participant").returns(false, TransactionReply::hasRejected);
+        var end = TransactionMessages.endCommand(
+                "open", new ProducerIdentity(1, (short) 0), true, false, false, TransactionMessages.NO_SPARE);
+        assertThat(send(EVE, end)).matches(TransactionReply::hasEnded);
+    }
+
     private TransactionReply init(Owner caller, String id, long producerId) throws IOException {
         return send(caller, initCommand(id, 900_000, Optional.empty(), producerId));
     }
@@ -64,8 +99,11 @@ class TransactionalIdEvictionTest {
     }
 
     private TransactionReply send(Owner caller, TransactionCommand command) throws IOException {
-        var limits = new TransactionStateMachine.Limits(7, 10, 10, 1_000_000);
-        var decision = new TransactionStateMachine(replay(), limits, 1, 0, ++now).handle(command, caller, 0);
+        var limits = new TransactionStateMachine.Limits(idsMax, 10, 10, 1_000_000);
+        var machine = new TransactionStateMachine(replay(), limits, 1, 0, ++now);
+        Capacity pool = new Capacity("pool", poolBytes);
+        machine.capacities().forEach(capacity -> capacity.join(pool));
+        var decision = machine.handle(command, caller, 0);
         log.addAll(decision.records());
         return decision.reply();
     }

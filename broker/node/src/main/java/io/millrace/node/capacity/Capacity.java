@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A limit that principals share, with the amount that each of them holds.
@@ -15,6 +16,10 @@ import java.util.stream.Collectors;
  * queue length thresholds for shared-memory packet switches", 1998). Its fair share is therefore half of what the
  * others leave: the first principal gets at most half of the limit, and the next one a quarter.
  *
+ * <p>Several capacities can {@link #join} a pool, which is a capacity in bytes. An owner may then take only what both
+ * allow. The limits of the members may add up to more than the pool, so that one that is used heavily can have the
+ * memory that the others do not need.
+ *
  * <p>Deterministic and thread-safe, so a state machine can own it while metrics read it. There is one entry for each
  * principal that holds something.
  */
@@ -22,8 +27,14 @@ public final class Capacity {
     private final String name;
     private final LongSupplier limit;
     private final Map<String, Long> held = new HashMap<>();
-    private long used;
-    private volatile double fraction = 1;
+    private final long bytesPerUnit;
+    /** It is read without the lock, because the limit of one capacity can depend on the use of another. */
+    private volatile long used;
+
+    private @Nullable Capacity pool;
+
+    /** Null unless other brokers fill the pool too. */
+    private @Nullable RecentGrowth growth;
 
     /** @param name the metric label, such as {@code share_groups} */
     public Capacity(String name, long limit) {
@@ -32,17 +43,54 @@ public final class Capacity {
 
     /** Creates a capacity whose limit is a dynamic setting. */
     public Capacity(String name, LongSupplier limit) {
-        this.name = name;
-        this.limit = limit;
+        this(name, limit, 0);
     }
 
-    /** Reduces the limit to a fraction of the configured one. Owners keep what they already hold. */
-    public void setFraction(double newFraction) {
-        fraction = newFraction;
+    /** @param bytesPerUnit the heap that one unit takes, which is charged to the pool; 1 for a capacity in bytes */
+    public Capacity(String name, LongSupplier limit, long bytesPerUnit) {
+        this.name = name;
+        this.limit = limit;
+        this.bytesPerUnit = bytesPerUnit;
+    }
+
+    /** Charges a pool for what is held now and later, without checking the pool's limit. Returns this capacity. */
+    public synchronized Capacity join(Capacity newPool) {
+        leave();
+        if (bytesPerUnit > 0) {
+            pool = newPool;
+            bytesByAccount().forEach((account, bytes) -> newPool.add(Owner.ofAccount(account), bytes));
+        }
+        return this;
+    }
+
+    /** Joins a pool that other brokers fill too. {@link #check} and {@link #spare} then allow for their late reports. */
+    public synchronized Capacity join(Capacity newPool, RecentGrowth recentGrowth) {
+        join(newPool);
+        growth = pool == null ? null : recentGrowth;
+        return this;
+    }
+
+    /** Releases everything that this capacity has charged to its pool, if it has one. */
+    public synchronized void leave() {
+        Capacity former = pool;
+        if (former != null) {
+            bytesByAccount().forEach((account, bytes) -> former.add(Owner.ofAccount(account), -bytes));
+            pool = null;
+            growth = null;
+        }
+    }
+
+    /** Returns the heap that each {@link Owner#account} holds. Accounts without any are omitted. */
+    public synchronized Map<String, Long> bytesByAccount() {
+        Map<String, Long> bytes = new HashMap<>(held);
+        bytes.put("", used - held.values().stream().mapToLong(Long::longValue).sum());
+        bytes.replaceAll((account, units) -> units * bytesPerUnit);
+        bytes.values().removeIf(amount -> amount == 0);
+        return bytes;
     }
 
     public long limit() {
-        return fraction < 1 ? (long) (limit.getAsLong() * fraction) : limit.getAsLong();
+        return limit.getAsLong();
     }
 
     /** Returns the most that a principal may hold while all others together hold the given amount. */
@@ -57,6 +105,12 @@ public final class Capacity {
         if (!owner.exempt() && held.merge(owner.principal(), amount, Long::sum) == 0) {
             held.remove(owner.principal());
         }
+        if (pool != null) {
+            pool.add(owner, amount * bytesPerUnit);
+        }
+        if (growth != null) {
+            growth.add(owner, amount * bytesPerUnit);
+        }
     }
 
     /** Counts an amount if the owner may take it, and returns whether it did. */
@@ -70,7 +124,7 @@ public final class Capacity {
 
     /** Like {@link #tryAdd}, but an owner's only request may exceed the share, which can be smaller than a request. */
     public synchronized boolean tryAddRequest(Owner owner, long amount) {
-        if (heldBy(owner) > 0 || amount > limit() - used) {
+        if (heldBy(owner) > 0 || amount > available(Owner.NONE)) {
             return tryAdd(owner, amount);
         }
         add(owner, amount);
@@ -89,36 +143,87 @@ public final class Capacity {
     }
 
     /** Returns the retriable error for an owner that may take no more. {@code limitBytes} is 0 for other units. */
-    public ApiError overloaded(Owner owner, long limitBytes) {
+    public synchronized ApiError overloaded(Owner owner, long limitBytes) {
+        if (pool != null && available(owner) < availableWithoutPool(owner)) {
+            return pool.overloaded(owner, pool.limit());
+        }
         String subject = owner.exempt() ? "this broker has reached" : "the principal has used its fair share of";
         return new RequestError.Overloaded(subject + " the limit of " + limit() + " " + name, limitBytes);
     }
 
     /** Returns how much more the owner may take. It is never negative. */
     public synchronized long available(Owner owner) {
+        long units = availableWithoutPool(owner);
+        return pool == null ? units : Math.min(units, pool.available(owner) / bytesPerUnit);
+    }
+
+    /** Like {@link #available}, for optional state, which leaves a quarter of this limit and of each pool free. */
+    public synchronized long spare(Owner owner) {
+        long units = availableWithin(limit() - limit() / 4, owner);
+        if (pool == null) {
+            return units;
+        }
+        long poolBytes = pool.spare(owner) - (growth == null ? 0 : growth.unreportedBytes(owner));
+        return Math.min(units, Math.max(0, poolBytes) / bytesPerUnit);
+    }
+
+    private long availableWithoutPool(Owner owner) {
+        return availableWithin(limit(), owner);
+    }
+
+    private long availableWithin(long total, Owner owner) {
         long own = heldBy(owner);
-        return Math.max(0, owner.exempt() ? limit() - used : fairShare(limit(), used - own) - own);
+        return Math.max(0, owner.exempt() ? total - used : fairShare(total, used - own) - own);
     }
 
     /**
      * Returns the error if the owner may not take an amount. It counts nothing.
      *
      * @param full the error for an exhausted total; an exhausted share is reported with the same reason
+     * @return OVERLOADED if the amount may fit in a few seconds, see {@link RecentGrowth}
      */
     public synchronized Optional<ApiError> check(Owner owner, long amount, ApiError full) {
         if (amount <= available(owner)) {
-            return Optional.empty();
+            return amount > 0 ? checkOtherBrokers(owner, amount * bytesPerUnit, full) : Optional.empty();
         } else if (amount > limit() - used) {
             return Optional.of(full);
         }
+        return Optional.of(exceeded(owner, amount, full));
+    }
+
+    /** Returns the error if the bytes would not fit, should the other brokers admit as much as this one. */
+    private Optional<ApiError> checkOtherBrokers(Owner owner, long bytes, ApiError full) {
+        if (pool == null || growth == null) {
+            return Optional.empty();
+        }
+        long neededBytes = growth.onAllBrokers(bytes);
+        long availableBytes = pool.available(owner);
+        if (neededBytes > availableBytes) {
+            return Optional.of(pool.exceeded(owner, neededBytes, full));
+        } else if (neededBytes > availableBytes - growth.unreportedBytes(owner)) {
+            return Optional.of(new RequestError.Overloaded(
+                    "the caller has used a large part of " + pool.name + " in the last seconds", pool.limit()));
+        }
+        return Optional.empty();
+    }
+
+    /** Returns an error with the reason of {@code full}, whose message names the capacity or pool that is full. */
+    private synchronized ApiError exceeded(Owner owner, long amount, ApiError full) {
+        if (pool != null && amount <= availableWithoutPool(owner)) {
+            return pool.exceeded(owner, amount * bytesPerUnit, full);
+        }
+        long total = limit();
+        if (owner.exempt()) {
+            return new RequestError.FairShareExceeded(name, "", used + amount, total, full);
+        }
         long own = heldBy(owner);
-        return Optional.of(new RequestError.FairShareExceeded(
-                name, owner.principal(), own + amount, fairShare(limit(), used - own), full));
+        return new RequestError.FairShareExceeded(
+                name, owner.principal(), own + amount, fairShare(total, used - own), full);
     }
 
     /** Like {@link #check(Owner, long, ApiError)}, for a capacity without an error reason of its own. */
     public Optional<ApiError> check(Owner owner, long amount) {
-        return amount <= available(owner)
+        return amount <= 0
                 ? Optional.empty()
                 : check(
                         owner,
@@ -127,7 +232,7 @@ public final class Capacity {
                                 + used() + " of " + limit() + " are in use; delete what is no longer needed"));
     }
 
-    public synchronized long used() {
+    public long used() {
         return used;
     }
 
@@ -141,8 +246,7 @@ public final class Capacity {
 
     /** Returns a snapshot. It sorts the owners, so do not call it for each request. */
     public synchronized CapacityUsage usage() {
-        var largest = largest(1).entrySet().stream().findAny().orElse(Map.entry("", 0L));
-        return new CapacityUsage(name, used, limit(), largest.getKey(), largest.getValue());
+        return new CapacityUsage(name, used, limit(), largest(CapacityUsage.OWNERS_MAX), true);
     }
 
     /** Returns what counts against a principal's fair share. */

@@ -1,18 +1,64 @@
 package io.millrace.node.capacity;
 
 import io.millrace.common.net.ClientText;
+import java.util.Comparator;
+import java.util.Map;
+import java.util.stream.Collectors;
 
 /**
  * A snapshot of a {@link Capacity}.
  *
- * @param largestOwner the principal that holds the most among those that have a fair share; empty if there is none
+ * @param held the amounts of the {@link #OWNERS_MAX} principals that hold the most, among those that are not exempt
+ * @param hasFairShares false if one owner may use the whole limit, and loses a part when others need it
  */
-public record CapacityUsage(String name, long used, long limit, String largestOwner, long largestHeld) {
-    private static final double WARNING_FRACTION = 0.8;
+public record CapacityUsage(String name, long used, long limit, Map<String, Long> held, boolean hasFairShares) {
+    public static final int OWNERS_MAX = 100;
+
+    /** The used fraction of a limit from which the health check warns. */
+    public static final double WARNING_FRACTION = 0.8;
+
+    public CapacityUsage {
+        held = Map.copyOf(held);
+    }
+
+    /** Creates a snapshot with one owner, or with none if {@code largestOwner} is empty. */
+    public CapacityUsage(String name, long used, long limit, String largestOwner, long largestHeld) {
+        this(name, used, limit, largestOwner.isEmpty() ? Map.of() : Map.of(largestOwner, largestHeld), true);
+    }
+
+    /** Returns the snapshot of a limit that evicts instead of refusing. The empty account is omitted. */
+    public static CapacityUsage ofEvictable(String name, long used, long limit, Map<String, Long> byAccount) {
+        Map<String, Long> largest = byAccount.entrySet().stream()
+                .filter(account -> !account.getKey().isEmpty())
+                .sorted(Map.Entry.<String, Long>comparingByValue().reversed())
+                .limit(OWNERS_MAX)
+                .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue));
+        return new CapacityUsage(name, used, limit, largest, false);
+    }
+
+    /** Returns the principal that holds the most, or an empty string if there is none. */
+    public String largestOwner() {
+        long largest = largestHeld();
+        return held.entrySet().stream()
+                .filter(owner -> owner.getValue() == largest)
+                .map(Map.Entry::getKey)
+                .min(Comparator.naturalOrder())
+                .orElse("");
+    }
+
+    public long largestHeld() {
+        return held.values().stream().mapToLong(Long::longValue).max().orElse(0);
+    }
+
+    /** Returns the most that a principal may hold, if it holds this amount now. */
+    public long shareOf(long amount) {
+        return hasFairShares ? Capacity.fairShare(limit, used - amount) : limit;
+    }
 
     /** Returns the used fraction of the total or of the largest owner's fair share, whichever is higher. */
     public double fraction() {
-        return Math.max((double) used / Math.max(1, limit), (double) largestHeld / Math.max(1, largestShare()));
+        long largest = largestHeld();
+        return Math.max((double) used / Math.max(1, limit), (double) largest / Math.max(1, shareOf(largest)));
     }
 
     public boolean isLow() {
@@ -21,13 +67,9 @@ public record CapacityUsage(String name, long used, long limit, String largestOw
 
     public String describe() {
         String total = used + " of " + limit + " are in use";
-        return largestOwner.isEmpty()
+        return held.isEmpty()
                 ? total
-                : total + "; " + ClientText.escape(largestOwner) + " holds " + largestHeld + " of its fair share of "
-                        + largestShare();
-    }
-
-    private long largestShare() {
-        return Capacity.fairShare(limit, used - largestHeld);
+                : total + "; " + ClientText.escape(largestOwner()) + " holds " + largestHeld()
+                        + (hasFairShares ? " of its fair share of " + shareOf(largestHeld()) : "");
     }
 }

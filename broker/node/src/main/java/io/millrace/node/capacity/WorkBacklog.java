@@ -54,11 +54,6 @@ public final class WorkBacklog {
         return capacity.limit();
     }
 
-    /** See {@link Capacity#setFraction}. */
-    public void setFraction(double fraction) {
-        capacity.setFraction(fraction);
-    }
-
     public CapacityUsage usage() {
         return capacity.usage();
     }

@@ -1,5 +1,6 @@
 package io.millrace.node.cluster;
 
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.node.storage.StartupException;
@@ -19,7 +20,7 @@ public final class ReplicationNetwork {
     private static final long QUEUE_BYTES_MAX = 64L << 20;
 
     /** The limit for all lanes together. The backlog of stalled peers gets half of it. */
-    private static final long SEND_BYTES_MAX = Runtime.getRuntime().maxMemory() / 4;
+    private static final long SEND_BYTES_MAX = HeapBudget.REPLICATION_SEND.bytes();
     /**
      * The frame size limit. An entry is sent in one frame, and is normally no larger than a request. After
      * deduplication, however, the remaining records may grow to their decompressed size.

@@ -100,12 +100,17 @@ public record BrokerSettings(
         return Math.min(RecordLimits.bytesMax(requestBytesMax), Math.max(decompressedBytesMax, messageBytesMax));
     }
 
-    /** Returns the size limit of a Kafka Produce request. It leaves a quarter of each pool for other requests. */
+    /** Returns the size limit of a Kafka Produce request. It leaves a third of each pool for other requests. */
     public int kafkaProduceBytesMax() {
         long poolBytes = Math.min(
                 clientListener.limits().receiveBytesMax(),
                 Math.min(clientListener.connectionBytesMax(), clientListener.pendingBytesMax()));
-        return (int) Math.max(requestBytesMax, Math.min(100 << 20, poolBytes / 4 * 3));
+        return (int) Math.max(requestBytesMax, Math.min(100 << 20, poolBytes / 3 * 2));
+    }
+
+    /** Returns the limit on the heap of complete requests. A tenant's share of it holds the largest request. */
+    public long completeRequestsBytesMax() {
+        return Math.max(clientListener.limits().receiveBytesMax(), requestBytesMax / 2 * 3L + (16 << 10));
     }
 
     /** Returns the defaults of the topic settings that follow this broker's configuration. */

@@ -1,6 +1,8 @@
 package io.millrace.node.config;
 
+import io.millrace.common.memory.HeapBudget;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -11,7 +13,11 @@ import java.util.Optional;
  * @param eagerPartitions the number of partitions in the cluster up to which new ones start before their first write
  */
 public record PassivationSettings(Optional<Duration> idleTime, int activeReplicas, int eagerPartitions) {
-    private static final long HEAP_BYTES_PER_ACTIVE_REPLICA = 100 << 10;
+    private static final long HEAP_BYTES_PER_ACTIVE_REPLICA = 75 << 10;
+
+    /** The budgets whose unused part the running replicas borrow. */
+    private static final List<HeapBudget> LENDERS = List.of(
+            HeapBudget.CONNECTIONS, HeapBudget.COORDINATOR_STATE, HeapBudget.PRODUCER_STATE, HeapBudget.METADATA);
 
     private static final Duration AUTO_IDLE_TIME = Duration.ofMinutes(5);
 
@@ -22,9 +28,17 @@ public record PassivationSettings(Optional<Duration> idleTime, int activeReplica
                 : Optional.empty());
     }
 
+    /** Returns how many replicas may run while the broker holds no other state. */
     public int activeReplicasMax() {
-        return activeReplicas > 0
-                ? activeReplicas
-                : (int) (Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_ACTIVE_REPLICA);
+        return slots(0);
+    }
+
+    /** @param stateBytes the heap that connections, coordinators, producer state and metadata take now */
+    public int slots(long stateBytes) {
+        if (activeReplicas > 0) {
+            return activeReplicas;
+        }
+        long unusedBytes = LENDERS.stream().mapToLong(HeapBudget::bytes).sum() - stateBytes;
+        return (int) ((HeapBudget.ACTIVE_REPLICAS.bytes() + Math.max(0, unusedBytes)) / HEAP_BYTES_PER_ACTIVE_REPLICA);
     }
 }

@@ -9,6 +9,8 @@ import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
 import com.typesafe.config.ConfigValueType;
+import io.millrace.common.memory.HeapBudget;
+import io.millrace.protocol.EditDistance;
 import io.millrace.protocol.record.RecordLimits;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,6 +29,10 @@ import java.util.stream.Stream;
 
 /** The loader that merges the sources of settings, and rejects unknown keys and unreadable files. */
 public final class SettingsLoader {
+    /** The memory limits that the largest write must fit into. */
+    private static final List<String> CLIENT_POOLS = List.of(
+            "client.receive-memory", "client.pending-bytes", "client.connection-bytes", "client.response-memory");
+
     private static final String ROOT = "millrace";
     private static final String INITIAL_USERS = "millrace.security.initial-users";
     private static final String ENVIRONMENT_PREFIX = "MILLRACE_";
@@ -106,12 +112,12 @@ public final class SettingsLoader {
             Config given = fromOverrides(overrides)
                     .withFallback(fromEnvironment(environment))
                     .withFallback(fromFile);
-            Config defaults = MachineDefaults.of(
-                            Runtime.getRuntime().availableProcessors(),
-                            Runtime.getRuntime().maxMemory())
+            Config defaults = MachineDefaults.of(Runtime.getRuntime().availableProcessors(), HeapBudget.heapBytes())
                     .withFallback(reference);
-            return given.withFallback(
-                            defaultRequestSize(given.withFallback(defaults).resolve()))
+            Config sized = given.withFallback(
+                    defaultRequestSize(given.withFallback(defaults).resolve()));
+            return sized.withFallback(
+                            poolsForRequestSize(sized.withFallback(defaults).resolve()))
                     .withFallback(defaults)
                     .resolve();
         } catch (ConfigException e) {
@@ -124,17 +130,28 @@ public final class SettingsLoader {
     private static Config defaultRequestSize(Config all) {
         String key = "millrace.max-request-size";
         try {
-            long fitting = Stream.of(
-                            "client.receive-memory",
-                            "client.pending-bytes",
-                            "client.connection-bytes",
-                            "client.response-memory",
-                            "partition.queue-bytes")
+            long fitting = Stream.concat(CLIENT_POOLS.stream(), Stream.of("partition.queue-bytes"))
                     .mapToLong(pool -> all.getBytes(ROOT + "." + pool))
-                    .reduce(Runtime.getRuntime().maxMemory() / 32, Math::min);
+                    .reduce(HeapBudget.REQUESTS.bytes() / 3, Math::min);
             long bytes = Math.max(fitting, RecordLimits.ORDINARY_REQUEST_BYTES_MAX);
             return ConfigFactory.parseMap(
                     bytes < all.getBytes(key) ? Map.of(key, bytes) : Map.of(), "default for the available memory");
+        } catch (ConfigException | IllegalArgumentException e) {
+            return ConfigFactory.empty(); // SettingsReader reports the invalid value.
+        }
+    }
+
+    /** Returns higher defaults for the pools that a configured max-request-size would not fit into. */
+    private static Config poolsForRequestSize(Config all) {
+        try {
+            long bytes = all.getBytes("millrace.max-request-size") / 2 * 3;
+            Map<String, Long> raised = new TreeMap<>();
+            for (String pool : CLIENT_POOLS) {
+                if (all.getBytes(ROOT + "." + pool) < bytes) {
+                    raised.put(ROOT + "." + pool, bytes);
+                }
+            }
+            return ConfigFactory.parseMap(raised, "default for millrace.max-request-size");
         } catch (ConfigException | IllegalArgumentException e) {
             return ConfigFactory.empty(); // SettingsReader reports the invalid value.
         }
@@ -317,7 +334,7 @@ public final class SettingsLoader {
             if (candidate.endsWith("." + lastPart)) {
                 sameName.add(candidate);
             }
-            int distance = distance(unknownKey, candidate);
+            int distance = EditDistance.between(unknownKey, candidate);
             if (distance < distanceMin) {
                 distanceMin = distance;
                 nearest = Optional.of(candidate);
@@ -327,24 +344,5 @@ public final class SettingsLoader {
             return ": did you mean " + nearest.get() + "?";
         }
         return sameName.isEmpty() ? "" : ": did you mean " + String.join(" or ", sameName) + "?";
-    }
-
-    /** Returns the Levenshtein distance. */
-    private static int distance(String a, String b) {
-        int[] row = new int[b.length() + 1];
-        for (int j = 0; j <= b.length(); j++) {
-            row[j] = j;
-        }
-        for (int i = 1; i <= a.length(); i++) {
-            int diagonal = row[0];
-            row[0] = i;
-            for (int j = 1; j <= b.length(); j++) {
-                int above = row[j];
-                int substituted = diagonal + (a.charAt(i - 1) == b.charAt(j - 1) ? 0 : 1);
-                row[j] = Math.min(substituted, 1 + Math.min(above, row[j - 1]));
-                diagonal = above;
-            }
-        }
-        return row[b.length()];
     }
 }

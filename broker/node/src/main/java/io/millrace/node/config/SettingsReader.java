@@ -5,6 +5,7 @@ import static io.millrace.node.config.BrokerCatalog.MIB;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.controller.balance.BalancerSettings;
 import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.metadata.TopicDefaults;
@@ -31,6 +32,9 @@ final class SettingsReader {
 
     /** The number of report intervals after which a broker's load report is stale. Reports may arrive late. */
     private static final int REPORTS_MISSED_MAX = 4;
+
+    /** The heap that one upload to the object store takes. */
+    static final long UPLOAD_BYTES = 17L * MIB;
 
     private final CheckedConfig config;
 
@@ -96,8 +100,8 @@ final class SettingsReader {
                 LogSettings.DEFAULT.withSegmentBytes(config.bytes("segment-size")),
                 new CacheBudget.Limits(
                         config.bytes("partition.cache-size"),
-                        Runtime.getRuntime().maxMemory() / 100 * config.integer("cache-heap-percent")),
-                Runtime.getRuntime().maxMemory() / 100 * config.integer("producer-state-heap-percent"),
+                        HeapBudget.heapBytes() / 100 * config.integer("cache-heap-percent")),
+                HeapBudget.heapBytes() / 100 * config.integer("producer-state-heap-percent"),
                 config.millis("producer-state-min-age"),
                 raft(frameBytes),
                 partition(requestBytesMax, frameBytes),
@@ -140,13 +144,15 @@ final class SettingsReader {
                 url.startsWith("file:///") || !url.contains("@"),
                 "remote-storage.url",
                 "must not contain credentials; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead");
-        long heapBytes = Runtime.getRuntime().maxMemory();
+        long budgetBytes = HeapBudget.TIERED_STORAGE.bytes();
         long cacheBytes = config.bytes("remote-storage.cache-size");
         int threads = config.integer("remote-storage.upload-threads");
+        // Uploads get up to three quarters of the budget, and the cache gets the rest.
+        int defaultThreads = (int) Math.max(1, Math.min(8, budgetBytes * 3 / 4 / UPLOAD_BYTES));
         return new BrokerSettings.RemoteStorage(
                 Optional.of(url).filter(text -> !text.isEmpty()),
-                cacheBytes > 0 ? cacheBytes : heapBytes / 8,
-                threads > 0 ? threads : (int) Math.max(2, Math.min(8, heapBytes / (256L * MIB))),
+                cacheBytes > 0 ? cacheBytes : Math.max(budgetBytes / 8, budgetBytes - defaultThreads * UPLOAD_BYTES),
+                threads > 0 ? threads : defaultThreads,
                 config.duration("remote-storage.read-timeout"));
     }
 

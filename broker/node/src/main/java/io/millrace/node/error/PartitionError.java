@@ -88,8 +88,10 @@ public sealed interface PartitionError extends ApiError {
         }
     }
 
+    /** @param localStartOffset the first offset that the replica can read without the store, or 0 if it is unknown */
     @SerialName("remote-storage-unavailable")
-    record RemoteStorageUnavailable(String topic, int partition, String problem) implements PartitionError {
+    record RemoteStorageUnavailable(String topic, int partition, String problem, long localStartOffset)
+            implements PartitionError {
         @Override
         public ErrorDescription describe() {
             return error(

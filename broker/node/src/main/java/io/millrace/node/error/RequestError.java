@@ -5,6 +5,7 @@ import static io.millrace.node.error.ErrorDescription.error;
 
 import com.google.rpc.Code;
 import io.millrace.common.serialization.SerialName;
+import io.millrace.protocol.ByteSize;
 import io.millrace.protocol.v1.ErrorReason;
 import java.util.OptionalInt;
 
@@ -109,12 +110,13 @@ public sealed interface RequestError extends ApiError {
             implements RequestError {
         @Override
         public ErrorDescription describe() {
-            return cause.describe()
-                    .withMessage(
-                            escape(principal) + " has used up its fair share of " + capacity + ": it needs " + needed
-                                    + ", and may hold " + share + ", which is half of what other principals leave free."
-                                    + " Delete or release what it no longer needs")
-                    .with("capacity", capacity);
+            String message = principal.isEmpty()
+                    ? "the broker has no more " + capacity + ": it needs " + needed + ", and the limit is " + share
+                            + ". Delete what is no longer needed, or give the brokers more heap"
+                    : escape(principal) + " has used up its fair share of " + capacity + ": it needs " + needed
+                            + ", and may hold " + share + ", which is half of what other principals leave free."
+                            + " Delete or release what it no longer needs";
+            return cause.describe().withMessage(message).with("capacity", capacity);
         }
     }
 
@@ -134,6 +136,23 @@ public sealed interface RequestError extends ApiError {
                     .with("quota", quota)
                     .with("limit", limit)
                     .retry(retryMillis == 0 ? RetryClass.NEVER : RetryClass.afterMillis(retryMillis));
+        }
+    }
+
+    /** The owner of a topic has used up its storage quota. */
+    @SerialName("storage-quota-exceeded")
+    record StorageQuotaExceeded(String topic, String owner, long storedBytes, long limitBytes) implements RequestError {
+        @Override
+        public ErrorDescription describe() {
+            return error(
+                            Code.FAILED_PRECONDITION,
+                            ErrorReason.STORAGE_QUOTA_EXCEEDED,
+                            "cannot write to topic " + escape(topic) + ": its owner " + escape(owner) + " stores "
+                                    + ByteSize.format(storedBytes) + " in all replicas, and its storage quota is "
+                                    + ByteSize.format(limitBytes)
+                                    + ". Delete records or topics, or raise the quota with 'millrace quota set --storage'")
+                    .with("topic", escape(topic))
+                    .with("limit_bytes", limitBytes);
         }
     }
 

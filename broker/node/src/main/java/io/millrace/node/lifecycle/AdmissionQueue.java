@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Function;
 
 /**
  * The order in which replicas get slots. Pure. Its size is bounded by the number of replicas.
@@ -29,7 +30,7 @@ final class AdmissionQueue {
             .thenComparing(ReplicaId::topic);
 
     /** The starts with one reason. */
-    private record Lane(StartReason reason, Set<ReplicaId> requested, Set<ReplicaId> inProgress) {}
+    private record Lane(StartReason reason, StartRequests requested, Set<ReplicaId> inProgress) {}
 
     /** The lane that was served last is at the end, so that no reason starves another. */
     private final List<Lane> lanes = new ArrayList<>();
@@ -40,9 +41,13 @@ final class AdmissionQueue {
     /** The suspended joins, each with the time at which it first entered the queue. */
     private final Map<ReplicaId, Long> suspended = new HashMap<>();
 
-    AdmissionQueue() {
+    private final Function<ReplicaId, String> ownerOf;
+
+    AdmissionQueue(Function<ReplicaId, String> ownerOf) {
+        this.ownerOf = ownerOf;
         for (StartReason reason : StartReason.values()) {
-            Set<ReplicaId> requested = reason == StartReason.OPEN ? new TreeSet<>(NEWEST_FIRST) : new LinkedHashSet<>();
+            var requested = new StartRequests(
+                    () -> reason == StartReason.OPEN ? new TreeSet<>(NEWEST_FIRST) : new LinkedHashSet<>());
             lanes.add(new Lane(reason, requested, new HashSet<>()));
         }
     }
@@ -50,7 +55,7 @@ final class AdmissionQueue {
     /** Requests a start. A repeated request keeps its position. */
     void request(ReplicaId id, StartReason reason) {
         if (!isInitiated(id)) {
-            laneOf(reason).requested().add(id);
+            laneOf(reason).requested().add(id, ownerOf.apply(id));
         }
     }
 
@@ -101,7 +106,7 @@ final class AdmissionQueue {
             if (lane == null) {
                 return;
             }
-            ReplicaId id = lane.requested().iterator().next();
+            ReplicaId id = lane.requested().next();
             removeRequests(id);
             lane.inProgress().add(id);
             queue.putIfAbsent(id, nowMillis);

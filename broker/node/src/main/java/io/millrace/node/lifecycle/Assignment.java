@@ -15,6 +15,7 @@ import java.util.Optional;
  * @param cleanupSettings the fingerprint of the settings for retention and compaction
  * @param reassignment the latest reassignment, which may have completed
  * @param recovery the state of the recoveries from a lost majority
+ * @param owner the principal that owns the topic, or empty
  */
 record Assignment(
         Kind kind,
@@ -22,7 +23,8 @@ record Assignment(
         boolean isPreferredLeader,
         long cleanupSettings,
         Optional<PartitionControl.Reassign> reassignment,
-        PartitionRecovery recovery) {
+        PartitionRecovery recovery,
+        String owner) {
     enum Kind {
         /** The only kind that passivates. */
         ORDINARY,

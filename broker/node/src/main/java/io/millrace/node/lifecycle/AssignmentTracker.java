@@ -171,7 +171,8 @@ final class AssignmentTracker {
                 topic.reassignment(partition)
                         .map(latest -> new PartitionControl.Reassign(
                                 latest.index(), Set.copyOf(topic.targetReplicas(partition)), services.reassignments())),
-                topic.recoveryOf(partition));
+                topic.recoveryOf(partition),
+                topic.owner());
     }
 
     /** Having no files means "never written" only for a first member whose data directory is older than the partition. */

@@ -16,6 +16,10 @@ record BrokerConditions(
     /** Adding this to a time does not overflow. */
     static final long NEVER_IDLE = Long.MAX_VALUE / 2;
 
+    BrokerConditions withSlots(int count) {
+        return new BrokerConditions(count, idleMillis, space, diskFailing, mayStart, stopping);
+    }
+
     Fitness fitness() {
         if (!space.followersAcceptRecords()) {
             return Fitness.CANNOT_APPEND;

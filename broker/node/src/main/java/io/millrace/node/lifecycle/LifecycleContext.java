@@ -1,5 +1,6 @@
 package io.millrace.node.lifecycle;
 
+import io.millrace.node.capacity.Capacity;
 import io.millrace.partition.routing.ReplicaId;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -12,7 +13,7 @@ final class LifecycleContext {
     static final long POLL_MILLIS = 50;
 
     final LifecycleCore.Probes probes;
-    final AdmissionQueue queue = new AdmissionQueue();
+    final AdmissionQueue queue = new AdmissionQueue(this::ownerOf);
     final Slots slots = new Slots();
     final TimerQueue timers = new TimerQueue();
     final ReportExchange exchange = new ReportExchange(this);
@@ -21,10 +22,9 @@ final class LifecycleContext {
     /** The effects of the current event. */
     final List<LifecycleEffect> effects = new ArrayList<>();
 
-    /** The limit on the size of the messages that all replicas hold. */
-    final long heldBytesMax;
+    /** The size of the messages that all replicas hold, by the owners of their topics. */
+    final Capacity heldBytes;
 
-    long heldBytes;
     BrokerConditions conditions;
 
     /** The monotonic time of the current event. */
@@ -35,8 +35,14 @@ final class LifecycleContext {
 
     LifecycleContext(BrokerConditions conditions, long heldBytesMax, LifecycleCore.Probes probes) {
         this.conditions = conditions;
-        this.heldBytesMax = heldBytesMax;
+        this.heldBytes = new Capacity("held_request_bytes", heldBytesMax);
         this.probes = probes;
+    }
+
+    /** Returns the principal that owns the replica's topic, or an empty string. */
+    String ownerOf(ReplicaId id) {
+        ReplicaLifecycle replica = replicas.get(id);
+        return replica == null ? "" : replica.owner();
     }
 
     BrokerStatus status() {

@@ -82,8 +82,12 @@ final class LifecycleCore {
         } else if (event instanceof LifecycleEvent.BrokerLost lost) {
             context.exchange.onLost(lost.broker());
         } else if (event instanceof LifecycleEvent.ConditionsChanged changed) {
+            // The number of slots follows the free memory, and changes often. It matters only for admission.
+            boolean affectsReplicas = !changed.conditions().withSlots(0).equals(context.conditions.withSlots(0));
             context.conditions = changed.conditions();
-            replicas.values().forEach(ReplicaLifecycle::advance);
+            if (affectsReplicas) {
+                replicas.values().forEach(ReplicaLifecycle::advance);
+            }
         } else if (event instanceof LifecycleEvent.CleanupTime time) {
             context.clusterMillis = time.clusterMillis();
             replicas.values().stream().filter(ReplicaLifecycle::isCleanupDue).forEach(ReplicaLifecycle::advance);

@@ -69,6 +69,9 @@ sealed interface LifecycleEvent {
      */
     record DamageFound(ReplicaId id, ReplicaSummary summary, Optional<String> corruption) implements ForReplica {}
 
+    /** Another replica waits for the memory that the producer state of this one takes. */
+    record MemoryNeeded(ReplicaId id) implements ForReplica {}
+
     record FilesDeleted(ReplicaId id) implements ForReplica {}
 
     // One run of a replica. It begins with Started and ends with Stopped. See ReplicaOwner for those in between.

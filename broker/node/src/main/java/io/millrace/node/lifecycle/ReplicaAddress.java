@@ -21,6 +21,9 @@ final class ReplicaAddress extends NamedRef<PartitionCommand> {
     /** A copy for metrics, health checks and the scrubber. */
     volatile LifecycleState state = new LifecycleState.Absent();
 
+    /** The size of the log at the latest {@link ReplicaRegistry#forEachSize} that could measure it. */
+    volatile long sizeBytes;
+
     private @Nullable ActorRef<ReplicaMessage> directPath;
 
     /** The number of messages that the manager has not handled yet. The direct path would overtake them. */

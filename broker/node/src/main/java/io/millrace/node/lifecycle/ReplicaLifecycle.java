@@ -57,7 +57,7 @@ final class ReplicaLifecycle {
     private static final long CHECK_MILLIS = 250;
 
     private static final Assignment UNASSIGNED =
-            new Assignment(Assignment.Kind.ORDINARY, List.of(), false, 0, Optional.empty(), PartitionRecovery.NONE);
+            new Assignment(Assignment.Kind.ORDINARY, List.of(), false, 0, Optional.empty(), PartitionRecovery.NONE, "");
 
     final ReplicaId id;
     private final LifecycleContext context;
@@ -164,6 +164,10 @@ final class ReplicaLifecycle {
             onStopped(stopped.summary());
         } else if (event instanceof LifecycleEvent.DamageFound found) {
             damage = state.equals(new Passive(found.summary())) ? found : damage;
+        } else if (event instanceof LifecycleEvent.MemoryNeeded) {
+            if (state instanceof Running && needsSlot()) {
+                evict();
+            }
         } else if (event instanceof LifecycleEvent.FilesDeleted && removed) {
             transitionTo(new Absent());
             context.replicas.remove(id);
@@ -601,6 +605,10 @@ final class ReplicaLifecycle {
             return context.nowMillis + 1;
         }
         return Math.max(((Running) state).sinceMillis(), Math.min(context.probes.lastUseMillis(id), context.nowMillis));
+    }
+
+    String owner() {
+        return assignment.owner();
     }
 
     boolean isTiered() {

@@ -9,6 +9,8 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.common.memory.HeapBudget;
+import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.config.PassivationSettings;
@@ -42,7 +44,6 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
     private static final Duration TICK = Duration.ofMillis(250);
 
     private static final Duration SLOW_TICK = Duration.ofSeconds(5);
-    private static final long HELD_BYTES_MAX = Runtime.getRuntime().maxMemory() / 16;
 
     sealed interface Command
             permits Occurred,
@@ -108,7 +109,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
         this.assignments = assignments;
         this.runner = new EffectRunner(context, registry, assignments);
         this.conditions = readConditions();
-        this.core = new LifecycleCore(conditions, HELD_BYTES_MAX, runner);
+        this.core = new LifecycleCore(conditions, HeapBudget.WRITES.bytes(), runner);
 
         ActorRef<Command> self = context.getSelf();
         PeerMessaging messaging = PeerMessaging.of(context.getSystem());
@@ -231,8 +232,10 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
     private BrokerConditions readConditions() {
         PassivationSettings settings = services.settings().get().passivation();
         Disk disk = registry.resources.disk();
+        registry.slots = settings.slots(services.stateBytes().getAsLong()
+                + assignments.replicaCount() * PartitionAllowance.HEAP_BYTES_PER_PASSIVE_REPLICA);
         return new BrokerConditions(
-                settings.activeReplicasMax(),
+                registry.slots,
                 settings.idleTimeFor(assignments.replicaCount())
                         .map(Duration::toMillis)
                         .orElse(BrokerConditions.NEVER_IDLE),

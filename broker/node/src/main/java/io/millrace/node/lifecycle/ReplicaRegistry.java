@@ -4,6 +4,7 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
+import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.capacity.CapacityUsage;
@@ -43,8 +44,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -74,6 +77,7 @@ public final class ReplicaRegistry {
      * @param observer passes leader changes on to the coordinators and to the leader directory
      * @param cleanup returns a check of retention and compaction with the cluster's current time
      * @param incompleteJournals a live view of the persistence ids that have lost events
+     * @param stateBytes returns the heap that connections, coordinators and producer state take now
      */
     public record Services(
             LiveSettings settings,
@@ -84,7 +88,8 @@ public final class ReplicaRegistry {
             ActorRef<PartitionControl.Reassigned> reassignments,
             OrphanedReplicaCleaner cleaner,
             Supplier<CompactionCheck> cleanup,
-            Set<String> incompleteJournals) {}
+            Set<String> incompleteJournals,
+            LongSupplier stateBytes) {}
 
     final PeerId self;
     final Host host;
@@ -97,6 +102,9 @@ public final class ReplicaRegistry {
     final LongAdder wakeUps = new LongAdder();
     final LongAdder evictions = new LongAdder();
     volatile int takenSlots;
+
+    /** How many replicas may run now. */
+    volatile int slots;
 
     private final Path directory;
     private final StoredSummaries summaries;
@@ -164,6 +172,23 @@ public final class ReplicaRegistry {
         }
     }
 
+    /**
+     * Visits all replicas, each with the size of its log in bytes. It reads no files, so a replica that is neither open
+     * nor passive has its previous size.
+     */
+    public void forEachSize(ObjLongConsumer<ReplicaId> action) {
+        resources.openLogs().sizeBytesBy(ReplicaId::of).forEach((id, bytes) -> {
+            ReplicaAddress address = find(id);
+            if (address != null) {
+                address.sizeBytes = bytes;
+            }
+        });
+        for (ReplicaAddress address : addresses.values()) {
+            address.state.summary().ifPresent(summary -> address.sizeBytes = summary.sizeBytes());
+            action.accept(address.id, address.sizeBytes);
+        }
+    }
+
     public long passiveCount() {
         return addresses.values().stream()
                 .filter(address -> address.state instanceof LifecycleState.Passive)
@@ -179,9 +204,14 @@ public final class ReplicaRegistry {
         return evictions.sum();
     }
 
+    /** Returns the slots and their owners. It visits all replicas, so do not call it for each write or read. */
     public CapacityUsage usage() {
-        return new CapacityUsage(
-                "active_replicas", takenSlots, services.settings().activeReplicasMax(), "", 0);
+        ClusterMetadata metadata = services.metadata().current();
+        Map<String, Long> byOwner = addresses.values().stream()
+                .filter(address -> address.state.takesSlot())
+                .flatMap(address -> metadata.topic(address.id.topic()).stream())
+                .collect(Collectors.groupingBy(TopicMetadata::owner, Collectors.counting()));
+        return CapacityUsage.ofEvictable("active_replicas", takenSlots, slots, byOwner);
     }
 
     /** Returns the logs of the passive replicas, for one pass of the scrubber. */
@@ -221,6 +251,11 @@ public final class ReplicaRegistry {
 
     Storage filesOf(ReplicaId id) throws IOException {
         return new ReadOnlyStorage(directory.resolve(id.group()));
+    }
+
+    /** Stops a replica to free its producer state, if it runs. It starts again when it is needed. */
+    public void evict(ReplicaId id) {
+        manager.tell(new ReplicaManager.Occurred(new LifecycleEvent.MemoryNeeded(id)));
     }
 
     void reportDamage(ReplicaId id, ReplicaSummary summary, Optional<String> corruption) {

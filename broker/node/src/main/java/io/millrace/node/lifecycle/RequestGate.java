@@ -1,6 +1,7 @@
 package io.millrace.node.lifecycle;
 
 import akka.actor.typed.ActorRef;
+import io.millrace.node.capacity.Owner;
 import io.millrace.partition.hosting.ReplicaFailure;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
@@ -36,6 +37,7 @@ final class RequestGate {
     /** A message, from its arrival until it is served, forwarded or rejected. */
     private final class Held {
         final ReplicaMessage message;
+        final Owner owner = Owner.ofAccount(context.ownerOf(id));
         final long arrivalMillis = context.nowMillis;
 
         /** The latest round of reports that had begun when it arrived. */
@@ -253,15 +255,15 @@ final class RequestGate {
     // Holding
 
     private void hold(Held waiting) {
-        if (context.heldBytes >= context.heldBytesMax || held.containsKey(waiting.key())) {
+        if (context.heldBytes.available(waiting.owner) == 0 || held.containsKey(waiting.key())) {
             if (waiting.message instanceof PartitionCommand.Request request) {
-                respond(request, new PartitionReply.Overloaded(request.requestId(), context.heldBytesMax));
+                respond(request, new PartitionReply.Overloaded(request.requestId(), context.heldBytes.limit()));
             }
             return;
         }
         held = held.isEmpty() ? new LinkedHashMap<>(2) : held;
         held.put(waiting.key(), waiting);
-        context.heldBytes += waiting.sizeBytes();
+        context.heldBytes.add(waiting.owner, waiting.sizeBytes());
         startTimer(waiting);
         if (waiting.message instanceof PartitionCommand.GetOffsets) {
             context.exchange.report(id, group.brokers()); // The responses confirm the summary.
@@ -271,7 +273,7 @@ final class RequestGate {
     private void release(Held waiting) {
         held.remove(waiting.key());
         held = held.isEmpty() ? Map.of() : held;
-        context.heldBytes -= waiting.sizeBytes();
+        context.heldBytes.add(waiting.owner, -waiting.sizeBytes());
         context.timers.cancel(waiting.timer);
     }
 

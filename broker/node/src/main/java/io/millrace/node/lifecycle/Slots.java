@@ -1,10 +1,14 @@
 package io.millrace.node.lifecycle;
 
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
@@ -14,6 +18,10 @@ import java.util.TreeSet;
  * one turn, so that its start is not wasted. The clients of a replica that is still in use would notice its eviction. It
  * is therefore evicted only for a replica that has waited for two turns. A tiered replica would lose its
  * leadership, so it is evicted only if such replicas take more than half of the slots.
+ *
+ * <p>The replica is chosen among the owners that run at least the average number of replicas per owner, unless only
+ * their tiered replicas are left. A tenant that cycles through thousands of partitions therefore evicts its own
+ * replicas, and not those of a tenant with a few.
  */
 final class Slots {
     /** The shortest time for which a replica runs. A replica is in use if it was used within this time. */
@@ -25,10 +33,14 @@ final class Slots {
     private static final int LEAVING_MAX = 128;
 
     /** A known use of a replica. Requests bypass the lifecycle, so the replica may have been used since. */
-    private record Use(long millis, long sequence, ReplicaLifecycle replica) {}
+    private record Use(long millis, long sequence, String owner, ReplicaLifecycle replica) {}
 
-    private final NavigableSet<Use> byUse =
-            new TreeSet<>(Comparator.comparingLong(Use::millis).thenComparingLong(Use::sequence));
+    private static final Comparator<Use> OLDEST_FIRST =
+            Comparator.comparingLong(Use::millis).thenComparingLong(Use::sequence);
+
+    /** The uses of the running replicas. No set is empty. */
+    private final NavigableMap<String, NavigableSet<Use>> usesByOwner = new TreeMap<>();
+
     private final Map<ReplicaLifecycle, Use> uses = new HashMap<>();
     private long sequence;
     private int taken;
@@ -46,7 +58,7 @@ final class Slots {
     void onTransition(ReplicaLifecycle replica, LifecycleState from, LifecycleState to) {
         taken += (to.takesSlot() ? 1 : 0) - (from.takesSlot() ? 1 : 0);
         leaving += (to.isLeaving() ? 1 : 0) - (from.isLeaving() ? 1 : 0);
-        Optional.ofNullable(uses.remove(replica)).ifPresent(byUse::remove);
+        removeUse(replica);
         if (to instanceof LifecycleState.Running running) {
             recordUse(replica, running.sinceMillis());
         }
@@ -62,32 +74,57 @@ final class Slots {
         if (!isShort(limit, queue.size()) || !allowsLeaving()) {
             return Optional.empty();
         }
-        long overdueMillis = nowMillis - PATIENCE_MILLIS;
-        // A tiered replica is the least recently used one only if all running replicas are tiered.
-        return leastRecentlyUsed(nowMillis - TURN_MILLIS)
-                .or(() -> isShort(limit, queue.countQueuedAtOrBefore(overdueMillis))
-                        ? leastRecentlyUsed(Long.MAX_VALUE)
-                                .filter(ReplicaLifecycle::hasHadItsTurn)
-                                .filter(replica -> !replica.isTiered() || byUse.size() > limit / 2)
-                        : Optional.empty());
+        List<String> largeOwners = usesByOwner.keySet().stream()
+                .filter(owner -> (long) usesOf(owner).size() * usesByOwner.size() >= uses.size())
+                .toList();
+        Optional<ReplicaLifecycle> idle = leastRecentlyUsed(largeOwners, nowMillis - TURN_MILLIS);
+        if (idle.isPresent() || !isShort(limit, queue.countQueuedAtOrBefore(nowMillis - PATIENCE_MILLIS))) {
+            return idle;
+        }
+        // A tiered replica is the least recently used one only if all of the compared replicas are tiered.
+        return leastRecentlyUsed(largeOwners, Long.MAX_VALUE)
+                .filter(replica -> !replica.isTiered())
+                .or(() -> leastRecentlyUsed(List.copyOf(usesByOwner.keySet()), Long.MAX_VALUE))
+                .filter(ReplicaLifecycle::hasHadItsTurn)
+                .filter(replica -> !replica.isTiered() || uses.size() > limit / 2);
     }
 
-    private Optional<ReplicaLifecycle> leastRecentlyUsed(long lastUseMillisMax) {
-        while (!byUse.isEmpty() && byUse.first().millis() <= lastUseMillisMax) {
-            Use known = byUse.first();
+    private Optional<ReplicaLifecycle> leastRecentlyUsed(List<String> owners, long lastUseMillisMax) {
+        return owners.stream()
+                .flatMap(owner -> leastRecentUse(owner, lastUseMillisMax).stream())
+                .min(OLDEST_FIRST)
+                .map(Use::replica);
+    }
+
+    private Optional<Use> leastRecentUse(String owner, long lastUseMillisMax) {
+        while (!usesOf(owner).isEmpty() && usesOf(owner).first().millis() <= lastUseMillisMax) {
+            Use known = usesOf(owner).first();
             long latestMillis = known.replica().lastUseMillis();
             if (latestMillis <= known.millis()) {
-                return Optional.of(known.replica());
+                return Optional.of(known);
             }
-            byUse.remove(known);
+            removeUse(known.replica());
             recordUse(known.replica(), latestMillis);
         }
         return Optional.empty();
     }
 
+    private NavigableSet<Use> usesOf(String owner) {
+        return usesByOwner.getOrDefault(owner, Collections.emptyNavigableSet());
+    }
+
     private void recordUse(ReplicaLifecycle replica, long millis) {
-        Use use = new Use(millis, ++sequence, replica);
+        Use use = new Use(millis, ++sequence, replica.owner(), replica);
         uses.put(replica, use);
-        byUse.add(use);
+        usesByOwner
+                .computeIfAbsent(use.owner(), owner -> new TreeSet<>(OLDEST_FIRST))
+                .add(use);
+    }
+
+    private void removeUse(ReplicaLifecycle replica) {
+        Use use = uses.remove(replica);
+        if (use != null) {
+            usesByOwner.computeIfPresent(use.owner(), (owner, all) -> all.remove(use) && all.isEmpty() ? null : all);
+        }
     }
 }

@@ -115,6 +115,11 @@ public final class PartitionGateway {
         return listener;
     }
 
+    /** Returns the size of the writes in progress. */
+    public long admittedBytes() {
+        return pendingBytes.used();
+    }
+
     public List<Capacity> capacities() {
         return List.of(pendingBytes, pendingFetches, pendingOthers);
     }

@@ -273,7 +273,8 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         } else if (reply instanceof PartitionReply.RemoteReadFailed failed) {
             fail(
                     request,
-                    new PartitionError.RemoteStorageUnavailable(target.topic(), target.partition(), failed.problem()));
+                    new PartitionError.RemoteStorageUnavailable(
+                            target.topic(), target.partition(), failed.problem(), failed.localStartOffset()));
         } else if (reply instanceof PartitionReply.Fenced) {
             // The API has admitted the request, so one of the two brokers is about to learn of a new role.
             fail(request, ClusterError.BrokerNotReady.ROLE_CHANGING);

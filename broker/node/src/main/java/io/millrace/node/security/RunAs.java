@@ -15,6 +15,6 @@ public record RunAs(Owner owner, String host, String mechanism) {
 
     public Principal principal() {
         String text = owner.principal();
-        return text.isEmpty() ? Principal.ANONYMOUS : Principal.user(text.substring(text.indexOf(':') + 1));
+        return text.isEmpty() ? Principal.ANONYMOUS : Principal.ofOwner(text);
     }
 }

@@ -34,10 +34,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -63,6 +66,9 @@ public final class DataDirectory implements AutoCloseable {
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
     private static final Logger LOG = LoggerFactory.getLogger(DataDirectory.class);
     private static final String METADATA_LOG = MetadataReplica.idOn(0).group();
+    private static final Set<PosixFilePermission> OWNER_ONLY = PosixFilePermissions.fromString("rwx------");
+    private static final String MODE = "unix:mode";
+    private static final int OTHERS_MASK = 0b111;
     private static final String CHECKSUM = "checksum";
     private static final int PID_DIGITS_MAX = 20;
     private static final String RECOVERY_INTENT = "recovery.intent";
@@ -91,6 +97,7 @@ public final class DataDirectory implements AutoCloseable {
             read(path); // Locking writes a file, and a directory of an unsupported release must stay unchanged.
             lock = lock(path);
             Optional<DirectoryMetadata> found = readAndCheck(settings);
+            restrictAccess(path);
             Set<Integer> voters = settings.cluster().metadataVoters();
             DirectoryMetadata metadata = found.map(known -> known.withConfiguredVoters(voters))
                     .orElseGet(() -> DirectoryMetadata.initial(
@@ -405,10 +412,35 @@ public final class DataDirectory implements AutoCloseable {
 
     private static void createDirectories(Path path) throws IOException {
         try {
-            Files.createDirectories(path);
+            if (!Files.isDirectory(path)) {
+                // The parents are not private, because brokers under other users can have their directories there.
+                Files.createDirectories(
+                        Objects.requireNonNull(path.toAbsolutePath().getParent()));
+                Files.createDirectories(path, PosixFilePermissions.asFileAttribute(OWNER_ONLY));
+            }
         } catch (FileAlreadyExistsException e) {
             throw new StartupException(
                     "millrace.data-dir is " + path.toAbsolutePath() + ", which is a file, not a directory", e);
+        }
+    }
+
+    /**
+     * Removes the permissions of other users, because the directory has records and password hashes. It keeps those of
+     * the group and the setgid bit, through which Kubernetes grants access to a volume.
+     */
+    private static void restrictAccess(Path path) {
+        try {
+            int mode = (Integer) Files.getAttribute(path, MODE);
+            if ((mode & OTHERS_MASK) != 0) {
+                Files.setAttribute(path, MODE, mode & ~OTHERS_MASK);
+            }
+        } catch (IOException | UnsupportedOperationException e) {
+            // For example, a mount point can belong to root.
+            LOG.warn(
+                    "Cannot make the data directory {} inaccessible to other users: {}. It contains records and"
+                            + " password hashes, so run 'chmod o-rwx' on it",
+                    path.toAbsolutePath(),
+                    e.toString());
         }
     }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.GroupError;
 import io.millrace.node.error.RequestError;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class CapacityTest {
@@ -66,5 +67,30 @@ class CapacityTest {
             taken++;
         }
         return taken;
+    }
+
+    @Test
+    void evictableCapacityNamesItsOwnerButWarnsOnlyOfTheTotal() {
+        var usage = CapacityUsage.ofEvictable("slots", 70, 100, Map.of("User:eve", 60L, "", 10L));
+
+        assertThat(usage.isLow()).isFalse();
+        assertThat(usage.held()).containsOnlyKeys("User:eve");
+        assertThat(usage.describe()).isEqualTo("70 of 100 are in use; User:eve holds 60");
+    }
+
+    @Test
+    void registryListsEachOwnerWithItsFullestCoordinator() {
+        CapacityRegistry registry = new CapacityRegistry();
+        for (long amount : new long[] {10, 30}) {
+            Capacity groups = new Capacity("groups", 100);
+            groups.add(EVE, amount);
+            groups.add(BOB, 40 - amount);
+            registry.register(groups::usage);
+        }
+
+        assertThat(registry.shares())
+                .containsExactly(
+                        new CapacityRegistry.Share("groups", "User:bob", 30, 45),
+                        new CapacityRegistry.Share("groups", "User:eve", 30, 45));
     }
 }

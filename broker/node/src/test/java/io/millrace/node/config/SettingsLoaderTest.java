@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import com.typesafe.config.Config;
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.controller.balance.BalancerSettings;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -387,7 +388,16 @@ class SettingsLoaderTest {
 
         assertThat(small.requestBytesMax()).isEqualTo(8 << 20);
         assertThat(SettingsLoader.load(Optional.empty(), Map.of(), Map.of()).kafkaProduceBytesMax())
-                .isEqualTo(48 << 20);
+                .isEqualTo(HeapBudget.REQUESTS.bytes() / 2 / 3 * 2);
+    }
+
+    @Test
+    void configuredRequestSizeRaisesTheDefaultsOfThePools() {
+        BrokerSettings settings = load(Map.of("millrace.max-request-size", "32 MiB"));
+
+        assertThat(settings.clientListener().limits().receiveBytesMax()).isEqualTo(48 << 20);
+        assertThat(settings.completeRequestsBytesMax() / 4 * 3)
+                .isGreaterThan(settings.kafkaProduceBytesMax() / 16 * 17L);
     }
 
     @Test

@@ -56,6 +56,7 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
     private final List<LifecycleEffect> effects = new ArrayList<>();
     private final Map<ReplicaId, LifecycleState> states = new HashMap<>();
     private final Map<ReplicaId, Long> uses = new HashMap<>();
+    private final Map<ReplicaId, String> owners = new HashMap<>();
     private Fitness peerFitness = Fitness.CAN_LEAD;
     private long nowMillis;
 
@@ -195,6 +196,64 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
         sendFromBroker2(B, finalHeartbeat().asHeartbeat());
 
         assertThat(states.get(A)).as("the next replica to evict").isInstanceOf(LifecycleState.Running.class);
+    }
+
+    @Test
+    void ownerWithTheMostReplicasLosesOneEvenIfAnotherWasUsedLessRecently() {
+        ReplicaId fourth = new ReplicaId("t", 7, 3, 1);
+        owners.put(A, "User:quiet");
+        assign(A, Assignment.Kind.ORDINARY, Optional.empty());
+        assign(fourth, Assignment.Kind.ORDINARY, Optional.empty());
+        reportFromBoth(fourth, PASSIVE);
+        step(new LifecycleEvent.ConditionsChanged(
+                conditions(DiskSpace.NORMAL, false).withSlots(3)));
+        for (ReplicaId id : List.of(A, B, C)) {
+            wake(id);
+            pass(100);
+        }
+        pass(5_000);
+
+        send(fourth, write(1));
+
+        assertThat(states.get(A)).isInstanceOf(LifecycleState.Running.class);
+        assertThat(states.get(B).isLeaving()).isTrue();
+    }
+
+    @Test
+    void replicasStopWhenOtherStateTakesTheirMemory() {
+        wake(A);
+        wake(B);
+        pass(5_000);
+
+        step(new LifecycleEvent.ConditionsChanged(
+                conditions(DiskSpace.NORMAL, false).withSlots(1)));
+
+        assertThat(states.values()).filteredOn(LifecycleState::isLeaving).hasSize(1);
+    }
+
+    @Test
+    void heldRequestsOfOneOwnerLeaveSpaceForAnother() {
+        owners.put(A, "User:hostile");
+        assign(A, Assignment.Kind.ORDINARY, Optional.empty());
+        for (int i = 0; i < 20; i++) {
+            send(A, write(i));
+        }
+        assertThat(effects).anyMatch(LifecycleEffect.Respond.class::isInstance);
+        effects.clear();
+
+        send(B, write(20));
+
+        assertThat(effects).noneMatch(LifecycleEffect.Respond.class::isInstance);
+    }
+
+    @Test
+    void ownersTakeTurnsInTheQueueOfStarts() {
+        AdmissionQueue queue = new AdmissionQueue(id -> id.equals(C) ? "User:quiet" : "User:hostile");
+        List.of(A, B, C).forEach(id -> queue.request(id, StartReason.CLIENT));
+
+        queue.fill(100, 0);
+
+        assertThat(List.of(queue.next(), queue.next(), queue.next())).containsExactly(A, C, B);
     }
 
     @Test
@@ -397,8 +456,8 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
         long never = ReplicaSummary.NEVER;
         var summary =
                 new ReplicaSummary(new IdleState(LOG.last(), 2, BROKERS), 0, 5, 5, 0, 100, 0, never, never, never);
-        var assignment =
-                new Assignment(Assignment.Kind.ORDINARY, BROKERS, false, 0, Optional.empty(), PartitionRecovery.NONE);
+        var assignment = new Assignment(
+                Assignment.Kind.ORDINARY, BROKERS, false, 0, Optional.empty(), PartitionRecovery.NONE, "");
         step(new LifecycleEvent.AssignmentsChanged(
                 List.of(), List.of(new LifecycleEvent.Assigned(id, assignment, Optional.of(summary), 0, false))));
         report(2, id, new MemberReport(MemberReport.Kind.IDLE_LEADER, LOG.last()), 0);
@@ -440,7 +499,8 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
     private void assign(ReplicaId id, Assignment.Kind kind, Optional<PartitionControl.Reassign> reassignment) {
         var assigned = new LifecycleEvent.Assigned(
                 id,
-                new Assignment(kind, BROKERS, true, 0, reassignment, PartitionRecovery.NONE),
+                new Assignment(
+                        kind, BROKERS, true, 0, reassignment, PartitionRecovery.NONE, owners.getOrDefault(id, "")),
                 Optional.of(SUMMARY),
                 0,
                 false);

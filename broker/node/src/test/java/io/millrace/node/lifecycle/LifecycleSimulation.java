@@ -169,6 +169,8 @@ public final class LifecycleSimulation {
             node.refreshMetadata();
         } else if (node.stateOf(topic) instanceof LifecycleState.Passive passive) {
             node.tell(new LifecycleEvent.DamageFound(topic.idOn(node.broker), passive.stored(), Optional.empty()));
+        } else if (random.nextInt(5) == 0) {
+            node.tell(new LifecycleEvent.MemoryNeeded(topic.idOn(node.broker)));
         } else if (random.nextInt(3) == 0) {
             node.findRun(topic).ifPresent(SimulatedRun::kill);
         } else {

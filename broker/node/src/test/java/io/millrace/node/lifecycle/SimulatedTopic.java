@@ -46,7 +46,9 @@ final class SimulatedTopic {
     }
 
     Assignment assignmentOn(int broker) {
-        return new Assignment(kind, brokers, brokers.get(0) == broker, cleanupSettings, Optional.empty(), recovery);
+        String owner = number % 4 == 0 ? "User:few" : "User:many";
+        return new Assignment(
+                kind, brokers, brokers.get(0) == broker, cleanupSettings, Optional.empty(), recovery, owner);
     }
 
     /** Records an immutable value for failure reports. */

@@ -242,4 +242,19 @@ class DataDirectoryTest {
                 .isInstanceOf(StartupException.class)
                 .hasMessageContaining("which is a file");
     }
+
+    @Test
+    void otherUsersCannotEnterTheDirectory() throws IOException {
+        Path created = root.resolve("parent/new");
+        Path volume = Files.createDirectory(root.resolve("volume"));
+        Files.setAttribute(volume, "unix:mode", Integer.parseInt("2777", 8));
+
+        open(created, 1, "c").close();
+        open(volume, 1, "c").close();
+
+        assertThat(Integer.toOctalString((Integer) Files.getAttribute(created, "unix:mode")))
+                .endsWith("700");
+        assertThat(Integer.toOctalString((Integer) Files.getAttribute(volume, "unix:mode")))
+                .endsWith("2770");
+    }
 }

@@ -1,7 +1,11 @@
 package io.millrace.requests.admin;
 
+import io.millrace.controller.api.PartitionAllowance;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.ListEdits;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSetting;
+import io.millrace.controller.setting.Setting;
 import io.millrace.coordinator.schema.SchemaArchive;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.cluster.controller.ControllerClient;
@@ -20,6 +24,7 @@ import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.AlterTopicResponse;
@@ -51,6 +56,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -125,7 +131,8 @@ public final class AdminApi {
 
     /**
      * Creates a topic and waits for its leaders, or in a dry run returns the topic that would be created. The call
-     * still succeeds if that wait expires. Requires {@code CREATE} on the topic.
+     * still succeeds if that wait expires. Requires {@code CREATE} on the topic, and {@code ALTER} on the cluster to
+     * name an owner.
      *
      * <p>Fails with {@code INVALID_TOPIC_NAME}, {@code TOPIC_ALREADY_EXISTS}, {@code INVALID_PARTITIONS},
      * {@code INVALID_REPLICATION_FACTOR}, {@code INVALID_REQUEST} for invalid settings or an invalid assignment, or
@@ -135,6 +142,8 @@ public final class AdminApi {
             CreateTopicRequest request, boolean dryRun, RequestContext context) {
         Resource topic = Resource.topic(request.getName());
         access.require(context, Operation.CREATE, topic);
+        requireSubjects(request.getName(), Map.of(), request.getSettingsMap(), context);
+        authorizeOwner(request.getOwner(), context);
         refuseRestoreSource(request.getSettingsMap());
         return dryRun
                 ? create(request, true, context)
@@ -222,16 +231,48 @@ public final class AdminApi {
                                                 : request.getReplicationFactor(),
                                         assignment(request.getAssignmentList()),
                                         overrides,
-                                        partitionShares.allowance(
-                                                topics::metadata,
+                                        allowance(
                                                 request.getName(),
                                                 partitionCount(request),
-                                                access.owner(context)),
+                                                request.getOwner(),
+                                                context),
                                         dryRun,
                                         timeout)
                                 .thenApply(topic -> dryRun ? topic : logWarnings(topic)))
                 .thenApply(topic ->
                         CreateTopicResponse.newBuilder().setTopic(topic).build());
+    }
+
+    /** A caller that could name an owner could escape its own quota, or use up that of another principal. */
+    private void authorizeOwner(String owner, RequestContext context) {
+        if (!owner.isEmpty()) {
+            access.require(context, Operation.ALTER, Resource.CLUSTER);
+        }
+    }
+
+    /** @param owner the owner that the request names, or empty */
+    private PartitionAllowance allowance(String topic, int partitions, String owner, RequestContext context) {
+        if (owner.isEmpty()) {
+            return partitionShares.allowance(topics::metadata, topic, partitions, access.owner(context));
+        }
+        // A controller of an earlier release would ignore the assignment.
+        int level = topics.metadata().featureLevel();
+        Optional<String> problem = FeatureRange.refusal("assigning an owner", FeatureRange.OWNERSHIP_LEVEL, level)
+                .or(() -> problemOfOwner(owner));
+        if (problem.isPresent()) {
+            throw new RequestError.InvalidRequest("owner", problem.get()).asException();
+        }
+        return PartitionAllowance.assignedTo(owner);
+    }
+
+    private static Optional<String> problemOfOwner(String owner) {
+        try {
+            return Principal.parse(owner).requireUser().equals(Principal.ANY_USER)
+                    ? Optional.of("must name one user")
+                    : Optional.empty();
+        } catch (IllegalArgumentException e) {
+            return Optional.of(String.valueOf(e.getMessage()));
+        }
     }
 
     /** Logs the warnings about a new topic, because Kafka's protocol cannot return them to the client. */
@@ -314,6 +355,7 @@ public final class AdminApi {
     /**
      * Changes a topic's settings, adds partitions, or does both atomically. A dry run returns the topic as it would be.
      * A change of settings requires {@code ALTER_CONFIGS} on the topic, and any other request requires {@code ALTER}.
+     * Naming an owner also requires {@code ALTER} on the cluster.
      *
      * <p>Fails with {@code UNKNOWN_TOPIC}, {@code INVALID_PARTITIONS}, {@code INVALID_REPLICATION_FACTOR} if too few
      * brokers are available for new partitions, or {@code POLICY_VIOLATION} if the partitions exceed the caller's fair
@@ -334,6 +376,12 @@ public final class AdminApi {
         for (Operation operation : operationsFor(request, edits)) {
             access.require(context, operation, topic);
         }
+        Map<String, String> stored = topics.metadata()
+                .topic(request.getName())
+                .map(TopicMetadata::settings)
+                .orElseGet(TreeMap::new);
+        requireSubjects(request.getName(), stored, request.getSettingsMap(), context);
+        authorizeOwner(request.getOwner(), context);
         return dryRun
                 ? alter(request, edits, true, context)
                 : access.audited(
@@ -378,23 +426,42 @@ public final class AdminApi {
                                         edits,
                                         request.getPartitions(),
                                         assignment(request.getAssignmentList()),
-                                        partitionShares.allowance(
-                                                topics::metadata,
+                                        allowance(
                                                 request.getName(),
                                                 request.getPartitions(),
-                                                access.owner(context)),
+                                                request.getOwner(),
+                                                context),
                                         dryRun,
                                         timeout))
                 .thenApply(
                         topic -> AlterTopicResponse.newBuilder().setTopic(topic).build());
     }
 
+    /**
+     * Requires {@code DESCRIBE} on the subjects against which a change lets a topic validate, because the errors of the
+     * validation reveal the fields of their schemas. A stored value may be repeated, as Kafka's AlterConfigs does.
+     */
+    private void requireSubjects(
+            String topic, Map<String, String> stored, Map<String, String> requested, RequestContext context) {
+        Map<Setting<String>, String> subjects = Map.of(
+                TopicSetting.KEY_SCHEMA_VALIDATION, topic + "-key",
+                TopicSetting.VALUE_SCHEMA_VALIDATION, topic + "-value",
+                TopicSetting.SCHEMA_VALIDATION_SUBJECTS, "*");
+        subjects.forEach((setting, subject) -> {
+            String name = setting.name();
+            String value = TopicSetting.CATALOG.canonical(name, requested.getOrDefault(name, ""));
+            if ((value.equals("payload") || value.equals("any")) && !value.equals(stored.get(name))) {
+                access.require(context, Operation.DESCRIBE, Resource.subject(subject));
+            }
+        });
+    }
+
     /** Refuses a limit that this broker cannot honour. A stored one may be repeated, as Kafka's AlterConfigs does. */
     private void checkMessageBytes(String topic, Map<String, String> wanted) {
         String name = "max.message.bytes";
-        String value = wanted.getOrDefault(name, "").strip();
+        String value = TopicSetting.CATALOG.canonical(name, wanted.getOrDefault(name, ""));
         int ceiling = settings.get().topicMessageBytesMax();
-        if (value.matches("\\+?[0-9]{1,18}")
+        if (value.matches("[0-9]{1,18}")
                 && Long.parseLong(value) > ceiling
                 && topics.metadata()
                         .topic(topic)

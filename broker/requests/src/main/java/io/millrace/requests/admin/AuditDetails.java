@@ -9,6 +9,7 @@ import io.millrace.protocol.v1.ReassignPartitionsRequest;
 import io.millrace.protocol.v1.RestoreTopicRequest;
 import io.millrace.tiering.StoreBrowser;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
@@ -18,10 +19,20 @@ final class AuditDetails {
     private AuditDetails() {}
 
     static Map<String, Object> of(CreateTopicRequest request) {
-        return Map.of(
-                "partitions", request.getPartitions(),
-                "replicationFactor", request.getReplicationFactor(),
-                "settings", settings(request.getSettingsMap(), key -> true));
+        return withOwner(
+                request.getOwner(),
+                Map.of(
+                        "partitions", request.getPartitions(),
+                        "replicationFactor", request.getReplicationFactor(),
+                        "settings", settings(request.getSettingsMap(), key -> true)));
+    }
+
+    private static Map<String, Object> withOwner(String owner, Map<String, Object> details) {
+        Map<String, Object> all = new HashMap<>(details);
+        if (!owner.isEmpty()) {
+            all.put("owner", owner);
+        }
+        return all;
     }
 
     /** A URL can contain a secret by mistake, as its user or in its query. */
@@ -38,13 +49,15 @@ final class AuditDetails {
         List<String> changes = new ArrayList<>(settings(request.getSettingsMap(), key -> true));
         edits.append().forEach((name, elements) -> changes.add(name + "+=" + elements));
         edits.subtract().forEach((name, elements) -> changes.add(name + "-=" + elements));
-        return Map.of(
-                "partitions",
-                request.getPartitions(),
-                "settings",
-                changes,
-                "resetSettings",
-                request.getResetSettingsList());
+        return withOwner(
+                request.getOwner(),
+                Map.of(
+                        "partitions",
+                        request.getPartitions(),
+                        "settings",
+                        changes,
+                        "resetSettings",
+                        request.getResetSettingsList()));
     }
 
     static Map<String, Object> of(ReassignPartitionsRequest request) {

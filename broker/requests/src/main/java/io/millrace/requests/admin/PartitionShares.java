@@ -10,7 +10,7 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * The fair shares of the cluster's partitions. A topic counts for the last principal that created or expanded it. The
+ * The fair shares of the cluster's partitions. A topic counts for its owner, also if another principal expands it. The
  * total is an estimate from this broker's heap (docs/scale.md), so it does not limit super users.
  */
 public final class PartitionShares {
@@ -20,12 +20,12 @@ public final class PartitionShares {
 
     PartitionShares() {}
 
-    /** Counts the partitions of all topics. */
+    /** Counts the partitions of all topics, by their {@link PartitionAllowance#weightOf weight}. */
     public static Capacity of(ClusterMetadata metadata) {
         Capacity partitions = new Capacity("partitions", PartitionLimit.of(metadata));
         metadata.topics()
                 .values()
-                .forEach(topic -> partitions.add(Owner.ofAccount(topic.owner()), topic.partitionCount()));
+                .forEach(topic -> partitions.add(Owner.ofAccount(topic.owner()), PartitionAllowance.weightOf(topic)));
         return partitions;
     }
 
@@ -43,16 +43,18 @@ public final class PartitionShares {
         Optional<TopicMetadata> existing = counted.topic(topic);
         int current = existing.map(TopicMetadata::partitionCount).orElse(0);
         Owner owner = Owner.ofAccount(existing.map(TopicMetadata::owner).orElse(""));
-        counts.add(owner, -current); // the new size replaces the current one
+        Owner payer = owner.exempt() ? caller : owner;
+        long weight = existing.map(PartitionAllowance::weightOf).orElse(0L);
+        counts.add(owner, -weight); // the new size replaces the current one
         try {
             if (partitions > current) {
-                counts.check(caller, partitions).ifPresent(error -> {
+                counts.check(payer, partitions).ifPresent(error -> {
                     throw error.asException();
                 });
             }
-            return new PartitionAllowance(caller.principal(), counts.heldBy(caller) + counts.available(caller));
+            return new PartitionAllowance(payer.principal(), counts.heldBy(payer) + counts.available(payer));
         } finally {
-            counts.add(owner, current);
+            counts.add(owner, weight);
         }
     }
 }

@@ -2,7 +2,6 @@ package io.millrace.requests.consume;
 
 import akka.NotUsed;
 import akka.stream.javadsl.Source;
-import io.millrace.node.capacity.Capacity;
 import io.millrace.protocol.v1.ConsumeRequest;
 import io.millrace.protocol.v1.ConsumeResponse;
 import io.millrace.requests.fetch.FetchApi;
@@ -10,7 +9,6 @@ import io.millrace.requests.group.GroupApi;
 import io.millrace.requests.memory.ResponseBacklog;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.metadata.TopicLookup;
-import io.millrace.requests.request.AccessControl;
 import io.millrace.requests.request.ExceptionMapper;
 import io.millrace.requests.request.RequestContext;
 import java.util.concurrent.CompletionStage;
@@ -21,23 +19,17 @@ public final class ConsumeApi {
     /** How long a shutdown waits for the members to leave. After that, their sessions expire. */
     private static final long STOP_TIMEOUT_MILLIS = 2_000;
 
-    /** The heap per stream, which is several times what an idle one needs. */
-    private static final int HEAP_BYTES_PER_STREAM = 128 << 10;
-
     private final TopicLookup topics;
     private final GroupApi groups;
     private final FetchApi fetch;
     private final ExceptionMapper errors;
-    private final OpenStreams streams;
+    private final OpenStreams streams = new OpenStreams();
 
-    public ConsumeApi(
-            AccessControl access, TopicLookup topics, GroupApi groups, FetchApi fetch, ExceptionMapper errors) {
+    public ConsumeApi(TopicLookup topics, GroupApi groups, FetchApi fetch, ExceptionMapper errors) {
         this.topics = topics;
         this.groups = groups;
         this.fetch = fetch;
         this.errors = errors;
-        this.streams = new OpenStreams(
-                "consume_streams", Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_STREAM, access::owner);
     }
 
     /**
@@ -72,10 +64,5 @@ public final class ConsumeApi {
      */
     public CompletionStage<Void> stop() {
         return streams.stop().completeOnTimeout(null, STOP_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
-    }
-
-    /** Returns the limit on open streams. */
-    public Capacity capacity() {
-        return streams.capacity();
     }
 }

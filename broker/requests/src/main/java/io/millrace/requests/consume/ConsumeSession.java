@@ -266,6 +266,15 @@ final class ConsumeSession implements StreamMembership.Listener {
         partitions.values().forEach(partition -> partition.sendRequests(fetchBytes));
     }
 
+    /** Returns the approximate heap size of the assigned partitions, without their records. */
+    long partitionsHeapBytes() {
+        long bytes = 0;
+        for (OwnedPartition partition : partitions.values()) {
+            bytes += partition.heapBytes();
+        }
+        return bytes;
+    }
+
     private boolean canDeliver() {
         return !sending && uncommittedRecords() < options.uncommittedRecordsMax();
     }

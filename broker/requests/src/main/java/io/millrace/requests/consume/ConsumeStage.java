@@ -35,6 +35,7 @@ import io.millrace.requests.group.GroupApi;
 import io.millrace.requests.memory.OutboundResponse;
 import io.millrace.requests.memory.ResponseBacklog;
 import io.millrace.requests.memory.ResponseMemoryPool;
+import io.millrace.requests.memory.StateAllowance;
 import io.millrace.requests.request.ExceptionMapper;
 import io.millrace.requests.request.RequestContext;
 import java.time.Duration;
@@ -101,6 +102,7 @@ final class ConsumeStage extends GraphStage<FlowShape<ConsumeRequest, ConsumeRes
     private final class Logic extends TimerGraphStageLogic implements InHandler, OutHandler, ConsumeBackend {
         private final long subscribeByMillis = nowMillis() + SUBSCRIBE_TIMEOUT_MILLIS;
         private final CompletableFuture<Void> ended = new CompletableFuture<>();
+        private final StateAllowance allowance = memory.newAllowance();
         private final ReadContext reads = fetchApi.open(callerWaiting(OwnedPartition.FETCH_WAIT_MILLIS), memory);
         private final AsyncCallback<Runnable> events = createAsyncCallback(event -> {
             event.run();
@@ -109,6 +111,9 @@ final class ConsumeStage extends GraphStage<FlowShape<ConsumeRequest, ConsumeRes
 
         /** Null until the client has subscribed. */
         private @Nullable ConsumeSession session;
+
+        /** The heap size of the stream and its subscription, without the assigned partitions. */
+        private long fixedBytes;
 
         Logic() {
             super(shape);
@@ -121,7 +126,7 @@ final class ConsumeStage extends GraphStage<FlowShape<ConsumeRequest, ConsumeRes
             setKeepGoing(true);
             try {
                 streams.add(
-                        caller,
+                        allowance,
                         ended,
                         () -> events.invoke(() -> abort(ClusterError.BrokerNotReady.STOPPING.asException())));
             } catch (ApiException full) {
@@ -139,6 +144,10 @@ final class ConsumeStage extends GraphStage<FlowShape<ConsumeRequest, ConsumeRes
                 if (session == null && request.hasSubscribe()) {
                     ConsumeSubscription subscription = request.getSubscribe();
                     groups.authorizeMember(subscription.getGroup(), subscription.getTopicsList(), caller);
+                    fixedBytes = OpenStreams.STREAM_BYTES
+                            + subscription.getSerializedSize()
+                            + StateAllowance.heapBytesOf(subscription.getTopicsList());
+                    allowance.resize(fixedBytes);
                     session = new ConsumeSession(
                             ConsumeOptions.of(subscription), this, ConsumeStage::nowMillis, () -> UUID.randomUUID()
                                     .toString());
@@ -210,6 +219,17 @@ final class ConsumeStage extends GraphStage<FlowShape<ConsumeRequest, ConsumeRes
             reads.cancelRequests();
         }
 
+        /** Ends a stream whose partitions do not fit, before it reads them. A stream that has ended only shrinks. */
+        private void chargePartitions(ConsumeSession current) {
+            if (!isClosed(out)) {
+                try {
+                    allowance.resize(fixedBytes + current.partitionsHeapBytes());
+                } catch (ApiException full) {
+                    abort(full);
+                }
+            }
+        }
+
         private void advance() {
             ConsumeSession current = session;
             if (current == null) {
@@ -218,6 +238,7 @@ final class ConsumeStage extends GraphStage<FlowShape<ConsumeRequest, ConsumeRes
                 }
                 return;
             }
+            chargePartitions(current);
             current.advance();
             ApiError failure = current.failure();
             if (failure != null && !isClosed(out)) {

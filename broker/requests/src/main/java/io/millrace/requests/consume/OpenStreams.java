@@ -1,46 +1,34 @@
 package io.millrace.requests.consume;
 
-import io.millrace.node.capacity.Capacity;
-import io.millrace.node.capacity.Owner;
-import io.millrace.requests.request.RequestContext;
+import io.millrace.requests.memory.StateAllowance;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Function;
 
 /** The streams of one gRPC method, so that a shutdown can end them. Thread-safe. */
 public final class OpenStreams {
+    /** The approximate heap size of a group member's stream, without its call and its subscription. */
+    public static final int STREAM_BYTES = 8 << 10;
+
     private record Entry(CompletableFuture<Void> ended, Runnable stop) {}
 
     private final Set<Entry> entries = ConcurrentHashMap.newKeySet();
-    private final Capacity capacity;
-    private final Function<RequestContext, Owner> owners;
     private volatile boolean stopping;
 
-    public OpenStreams(String name, long streamsMax, Function<RequestContext, Owner> owners) {
-        this.capacity = new Capacity(name, streamsMax);
-        this.owners = owners;
-    }
-
-    public Capacity capacity() {
-        return capacity;
-    }
-
     /**
-     * Adds a stream until {@code ended} completes. A stream outlives its call while it leaves its group, so the
-     * listener's limit on calls is not enough.
+     * Adds a stream until {@code ended} completes, and then closes its allowance. A stream outlives its call while it
+     * leaves its group, so the listener's charge for the call is not enough.
      *
      * @param stop asks the stream to end; may be called twice, from any thread
      * @throws io.millrace.node.error.ApiException OVERLOADED at the limit
      */
-    public void add(RequestContext caller, CompletableFuture<Void> ended, Runnable stop) {
-        Owner owner = owners.apply(caller);
-        capacity.acquire(owner, 1);
+    public void add(StateAllowance allowance, CompletableFuture<Void> ended, Runnable stop) {
+        allowance.resize(STREAM_BYTES);
         Entry entry = new Entry(ended, stop);
         entries.add(entry);
         var unused = ended.thenRun(() -> {
             entries.remove(entry);
-            capacity.add(owner, -1);
+            allowance.close();
         });
         if (stopping) {
             stop.run();

@@ -26,6 +26,8 @@ import org.jspecify.annotations.Nullable;
  * progress of its commits. A partition that is assigned again gets a new instance, so late responses cannot affect it.
  */
 final class OwnedPartition {
+    private static final int HEAP_BYTES = 1 << 10;
+
     static final int FETCH_WAIT_MILLIS = 5_000;
 
     private static final long UNKNOWN = -1;
@@ -265,6 +267,11 @@ final class OwnedPartition {
     /** Returns the highest offset that the client may commit, or -1 if the start position is not known yet. */
     long position() {
         return position;
+    }
+
+    /** Returns the approximate heap size of this partition, without its records and its fetch in progress. */
+    long heapBytes() {
+        return HEAP_BYTES + uncommitted.heapBytes();
     }
 
     long uncommittedRecords() {

@@ -9,6 +9,8 @@ import java.util.ArrayDeque;
  */
 final class UncommittedRecords {
     private static final int RANGES_MAX = 1_024;
+    private static final int RANGE_BYTES = 32;
+    private static final int REFERENCE_BYTES = 8;
 
     /** A range of offsets that ends with a record and has at most {@code count} records. */
     private record Range(long nextOffset, long count) {}
@@ -16,11 +18,15 @@ final class UncommittedRecords {
     private final ArrayDeque<Range> ranges = new ArrayDeque<>();
     private long count;
 
+    /** The most ranges that there have been, because the queue keeps its array. */
+    private int rangesPeak;
+
     /** Adds delivered records with consecutive offsets, of which the last is just before {@code nextOffset}. */
     void add(long nextOffset, int records) {
         long merged = ranges.size() == RANGES_MAX ? ranges.removeLast().count() : 0;
         ranges.addLast(new Range(nextOffset, merged + records));
         count += records;
+        rangesPeak = Math.max(rangesPeak, ranges.size());
     }
 
     void removeBefore(long offset) {
@@ -33,6 +39,10 @@ final class UncommittedRecords {
             count -= first.count() - left;
             ranges.addFirst(new Range(first.nextOffset(), left));
         }
+    }
+
+    long heapBytes() {
+        return (long) ranges.size() * RANGE_BYTES + (long) rangesPeak * REFERENCE_BYTES;
     }
 
     long count() {

@@ -5,9 +5,7 @@ import akka.stream.javadsl.Merge;
 import akka.stream.javadsl.Source;
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.coordinator.schema.SchemaResolver;
-import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.CapacityUsage;
-import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.TopicError;
@@ -38,6 +36,7 @@ import io.millrace.protocol.v1.SubscribeResponse;
 import io.millrace.requests.fetch.ReadFilters.ReadFilter;
 import io.millrace.requests.memory.OutboundResponse;
 import io.millrace.requests.memory.ResponseMemoryPool;
+import io.millrace.requests.memory.StateAllowance;
 import io.millrace.requests.metadata.LeaderHints;
 import io.millrace.requests.metadata.TopicLookup;
 import io.millrace.requests.request.AccessControl;
@@ -81,8 +80,8 @@ public final class FetchApi {
     /** After this much allocation for decoding, the remaining partitions of a fetch get no records. */
     private static final int DECODING_BYTES_MAX = 16 << 20;
 
-    /** The heap per subscribed partition. Each one needs about 4 KiB, so all of them use an eighth of the heap. */
-    private static final int HEAP_BYTES_PER_SUBSCRIPTION = 32 << 10;
+    /** The approximate heap size of a subscribed partition. */
+    private static final int SUBSCRIPTION_BYTES = 4 << 10;
 
     private final AccessControl access;
     private final RateQuota quota;
@@ -95,8 +94,6 @@ public final class FetchApi {
     private final int bytesMax;
     private final ReadableEnds ends;
     private final ReadFilters filters;
-    private final Capacity subscriptions =
-            new Capacity("subscribed_partitions", Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_SUBSCRIPTION);
     /** The executor for work that must not block the router's thread, which serves many requests. */
     private final Executor executor;
 
@@ -448,13 +445,12 @@ public final class FetchApi {
                                 context)
                         .source())
                 .toList();
-        int count = partitions.size();
-        Owner owner = access.owner(context.caller());
-        subscriptions.acquire(owner, count);
+        StateAllowance allowance = context.newAllowance();
+        allowance.resize((long) partitions.size() * SUBSCRIPTION_BYTES + 2L * request.getSerializedSize());
         return merged(partitions)
                 .via(new OutboundResponse.SendStage<>())
                 .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, () -> {
-                    subscriptions.add(owner, -count);
+                    allowance.close();
                     context.close();
                 }));
     }
@@ -506,10 +502,5 @@ public final class FetchApi {
             case ANY_REPLICA -> new ReadMode(true, linearizable, readCommitted);
             case UNRECOGNIZED -> throw ReadLimits.invalid("read_from", "unknown value");
         };
-    }
-
-    /** Returns the limit on subscribed partitions. */
-    public Capacity capacity() {
-        return subscriptions;
     }
 }

@@ -7,7 +7,6 @@ import io.millrace.node.error.ApiError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.Bytes;
-import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordCursor;
 import io.millrace.protocol.record.RecordLimits;
@@ -156,43 +155,37 @@ final class FetchResult {
                     return new FetchResult(records, ByteString.EMPTY, cursor.offset(), fetched, allocated);
                 }
                 allocated += cursor.heapBytes();
-                records.add(toRecord(cursor, batch.isCompressed()));
+                records.add(toRecord(cursor));
             }
         }
         return new FetchResult(records, ByteString.EMPTY, fetched.batches().nextOffset(), fetched, allocated);
     }
 
-    /**
-     * Converts the current record.
-     *
-     * @param copy whether to copy the bytes, so that the record does not retain the whole decompressed buffer
-     */
-    private static Record toRecord(RecordCursor cursor, boolean copy) {
+    /** Copies the current record. A view would retain its whole batch, although only the record is charged. */
+    private static Record toRecord(RecordCursor cursor) {
         Record.Builder record = Record.newBuilder()
                 .setOffset(cursor.offset())
                 .setTimestampMillis(Math.max(0, cursor.timestampMillis()));
         Bytes key = cursor.key();
         if (key != null) {
-            record.setKey(toByteString(key, copy));
+            record.setKey(copyOf(key));
         }
         Bytes value = cursor.value();
         if (value != null) {
-            record.setValue(toByteString(value, copy));
+            record.setValue(copyOf(value));
         }
         for (io.millrace.protocol.record.Header header : cursor.headers()) {
             Header.Builder builder = Header.newBuilder().setKey(header.key());
             Bytes content = header.value();
             if (content != null) {
-                builder.setValue(toByteString(content, copy));
+                builder.setValue(copyOf(content));
             }
             record.addHeaders(builder);
         }
         return record.build();
     }
 
-    private static ByteString toByteString(Bytes bytes, boolean copy) {
-        return copy
-                ? ByteString.copyFrom(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size())
-                : ByteStrings.wrap(bytes);
+    private static ByteString copyOf(Bytes bytes) {
+        return ByteString.copyFrom(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size());
     }
 }

@@ -1,5 +1,6 @@
 package io.millrace.requests.fetch;
 
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
@@ -125,11 +126,13 @@ public final class LeaderReadApi {
         static final Found NONE = new Found(-1, -1, -1, null);
     }
 
-    /** A partition of a session takes about 500 bytes, so all sessions take about 3% of the heap. */
-    private static final int HEAP_BYTES_PER_SESSION_PARTITION = 16 << 10;
+    /** The approximate heap size of a partition in a session. */
+    private static final int SESSION_PARTITION_BYTES = 512;
 
     private final Capacity sessionPartitions = new Capacity(
-            "fetch_session_partitions", Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_SESSION_PARTITION);
+            "fetch_session_partitions",
+            () -> HeapBudget.CONNECTIONS.bytes() / 4 / SESSION_PARTITION_BYTES,
+            SESSION_PARTITION_BYTES);
     private final AccessControl access;
     private final TopicLookup topics;
     private final ReplicaSelector replicas;
@@ -159,7 +162,9 @@ public final class LeaderReadApi {
                 OptionalInt.of(replicas.leaders().broker()), partitionBytesMax, errors, executor);
     }
 
-    /** Returns the limit on the partitions of all fetch sessions. */
+    /**
+     * Returns the limit on the partitions of all fetch sessions. They are optional, so they get only part of the pool.
+     */
     public Capacity capacity() {
         return sessionPartitions;
     }

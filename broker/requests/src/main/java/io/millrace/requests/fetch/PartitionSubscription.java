@@ -1,6 +1,7 @@
 package io.millrace.requests.fetch;
 
 import akka.NotUsed;
+import akka.japi.JavaPartialFunction;
 import akka.japi.Pair;
 import akka.stream.javadsl.Source;
 import io.millrace.common.dispatch.Tenant;
@@ -25,7 +26,6 @@ import io.millrace.requests.memory.OutboundResponse;
 import io.millrace.requests.metadata.TopicLookup;
 import io.millrace.requests.request.AccessControl;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -108,13 +108,21 @@ final class PartitionSubscription {
 
     Source<OutboundResponse<SubscribeResponse>, NotUsed> source() {
         Position start = new Position.Start();
-        // Do not use filter(), which pulls the next element before there is demand for it.
-        return Source.unfoldAsync(start, this::step).mapConcat(PartitionSubscription::dropIfEmpty);
+        // filter() would pull the next response before there is demand for it, and mapConcat() would retain the last
+        // one after its memory has been released.
+        return Source.unfoldAsync(start, this::step).collect(new UnlessEmpty());
     }
 
     /** Drops the empty response of an expired wait, so that the demand passes on to the next step. */
-    private static List<OutboundResponse<SubscribeResponse>> dropIfEmpty(OutboundResponse<SubscribeResponse> result) {
-        return result.message().equals(SubscribeResponse.getDefaultInstance()) ? List.of() : List.of(result);
+    private static final class UnlessEmpty
+            extends JavaPartialFunction<OutboundResponse<SubscribeResponse>, OutboundResponse<SubscribeResponse>> {
+        @Override
+        public OutboundResponse<SubscribeResponse> apply(OutboundResponse<SubscribeResponse> result, boolean isCheck) {
+            if (result.message().equals(SubscribeResponse.getDefaultInstance())) {
+                throw noMatch();
+            }
+            return result;
+        }
     }
 
     private CompletionStage<Optional<Pair<Position, OutboundResponse<SubscribeResponse>>>> step(Position position) {

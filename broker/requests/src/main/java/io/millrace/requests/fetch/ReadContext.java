@@ -13,6 +13,7 @@ import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.requests.memory.ResponseMemoryPool;
+import io.millrace.requests.memory.StateAllowance;
 import io.millrace.requests.request.RequestContext;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
@@ -110,6 +111,11 @@ public final class ReadContext {
 
     boolean zeroCopy() {
         return zeroCopy;
+    }
+
+    /** Creates an allowance for the state of a subscription. The caller must close it. */
+    StateAllowance newAllowance() {
+        return memory.newAllowance();
     }
 
     /**

@@ -46,6 +46,7 @@ final class HealthCheck {
      * @param quiesced the number of its replicas that were not queried because they are quiesced
      * @param newAfterIndex partitions that a later metadata entry created may still be in their first election
      * @param committedBefore the commit index, a few seconds ago, of each partition that it leads
+     * @param largestOwner describes the owner whose topics take the most space on its disk
      * @param clockDifferences a lower bound on each other broker's clock skew
      */
     record Observations(
@@ -60,6 +61,7 @@ final class HealthCheck {
             long newAfterIndex,
             DiskReserve reserve,
             DiskReport.State disk,
+            Optional<String> largestOwner,
             FileDescriptors files,
             List<String> connectionLimitsReached,
             SortedMap<Integer, Duration> clockDifferences) {}
@@ -141,7 +143,8 @@ final class HealthCheck {
         }
         long reserve = observed.reserve().bytes();
         String spaceDetail =
-                ByteSize.format(observed.disk().freeBytes()) + " free, the reserve is " + ByteSize.format(reserve);
+                ByteSize.format(observed.disk().freeBytes()) + " free, the reserve is " + ByteSize.format(reserve)
+                        + observed.largestOwner().map(owner -> "; " + owner).orElse("");
         if (observed.disk().space() != DiskSpace.NORMAL) {
             report(Problem.DISK_FULL, self, spaceDetail);
         } else if (reserve > 0 && observed.disk().isKnown() && observed.disk().freeBytes() < 2 * reserve) {

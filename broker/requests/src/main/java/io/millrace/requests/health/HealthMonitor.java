@@ -75,6 +75,7 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
             Predicate<ReplicaId> isQuiesced,
             DiskReserve reserve,
             DiskReport disk,
+            Supplier<Optional<String>> largestOwner,
             Supplier<FileDescriptors> files,
             Supplier<List<String>> connectionLimitsReached,
             List<Supplier<List<Finding>>> componentChecks,
@@ -204,6 +205,7 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
                 appliedIndexes.isEmpty() ? Long.MAX_VALUE : appliedIndexes.getFirst(),
                 sources.reserve(),
                 sources.disk().state(),
+                sources.largestOwner().get(),
                 sources.files().get(),
                 sources.connectionLimitsReached().get(),
                 sources.clocks().differences()));

@@ -1,6 +1,7 @@
 package io.millrace.requests.health;
 
 import com.sun.management.OperatingSystemMXBean;
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.protocol.ByteSize;
 import java.lang.management.ManagementFactory;
 import java.util.Optional;
@@ -16,7 +17,7 @@ public record MemoryLimit(long heapBytes, long totalBytes) {
 
     public static MemoryLimit ofProcess() {
         return new MemoryLimit(
-                Runtime.getRuntime().maxMemory(),
+                HeapBudget.heapBytes(),
                 ManagementFactory.getOperatingSystemMXBean() instanceof OperatingSystemMXBean system
                         ? system.getTotalMemorySize()
                         : 0);

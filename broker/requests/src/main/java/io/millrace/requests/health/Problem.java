@@ -163,6 +163,11 @@ public enum Problem {
             Severity.WARNING,
             "At least 80% of a limit, or of one principal's fair share of it, is in use. Delete what is no longer"
                     + " needed, or stop the client that holds it (see docs/reference/fair-shares.md)."),
+    STORAGE_QUOTA_LOW(
+            Severity.WARNING,
+            "An owner has used at least 80% of its storage quota. At 100%, writes to its topics fail, and other topics"
+                    + " are not affected. Delete records or topics, reduce their retention, or raise the quota"
+                    + " (millrace quota set USER --storage SIZE)."),
     LOAD_SHED(
             Severity.WARNING,
             "Clients send or request more than this broker can handle, so it delays or refuses their requests."

@@ -1,7 +1,11 @@
 package io.millrace.requests.health;
 
+import io.millrace.common.net.ClientText;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.node.capacity.CapacityUsage;
+import io.millrace.node.security.quota.StorageQuota;
 import io.millrace.partition.routing.ReplicaId;
+import io.millrace.protocol.ByteSize;
 import io.millrace.raft.routing.MemberId;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -10,7 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.IntPredicate;
 
-/** The health check for what a broker has found wrong with its data directory. It works before the broker is ready. */
+/** The health checks of a broker's data directory and of the storage quotas. They work before the broker is ready. */
 public final class StorageHealth {
     private StorageHealth() {}
 
@@ -45,6 +49,19 @@ public final class StorageHealth {
                     "the metadata has neither this replica nor its removal"));
         }
         return findings;
+    }
+
+    /** Returns the owners that are near or over their storage quota. */
+    public static List<Finding> quotaFindings(List<StorageQuota.Usage> usages) {
+        return usages.stream()
+                .filter(usage -> usage.fraction() >= CapacityUsage.WARNING_FRACTION)
+                .map(usage -> new Finding(
+                        Problem.STORAGE_QUOTA_LOW,
+                        ClientText.escape(usage.owner()),
+                        "it stores " + ByteSize.format(usage.storedBytes()) + " of "
+                                + ByteSize.format(usage.limitBytes().orElseThrow())
+                                + (usage.isExceeded() ? ", so writes to its topics fail" : "")))
+                .toList();
     }
 
     private static Collection<Integer> votersOf(ReplicaId id, ClusterMetadata metadata) {

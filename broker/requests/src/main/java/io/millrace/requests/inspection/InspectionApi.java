@@ -630,7 +630,8 @@ public final class InspectionApi {
                 topic.effectiveReplicationFactor(),
                 TopicSettings.of(topic.effectiveSettings()).toMap(),
                 partitions,
-                ReplicationWarnings.of(topic));
+                ReplicationWarnings.of(topic),
+                topic.owner());
     }
 
     private TopicMetadata find(String name) {

@@ -75,6 +75,7 @@ public final class Views {
 
     public record Topics(List<Topic> topics) {}
 
+    /** @param owner the principal whose storage quota and fair shares the topic counts towards, or empty */
     public record Topic(
             String name,
             long id,
@@ -82,7 +83,8 @@ public final class Views {
             int replicationFactor,
             SortedMap<String, String> settings,
             List<Partition> partitions,
-            List<String> warnings) {}
+            List<String> warnings,
+            String owner) {}
 
     /**
      * The disk usage of a topic.

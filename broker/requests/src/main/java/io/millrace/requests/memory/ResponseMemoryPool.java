@@ -1,5 +1,6 @@
 package io.millrace.requests.memory;
 
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiException;
@@ -49,8 +50,6 @@ public final class ResponseMemoryPool {
     /** Reads leave this fraction of the pool to the responses of writes, which cannot wait. */
     private static final int WRITE_HEADROOM_DIVISOR = 16;
 
-    private static final int STATE_HEAP_DIVISOR = 16;
-
     /** A read that waits for {@code bytes}. Its request occupies {@code requestBytes} of heap meanwhile. */
     private record Waiter(Reservation reservation, long bytes, long requestBytes, CompletableFuture<Boolean> result) {}
 
@@ -66,10 +65,9 @@ public final class ResponseMemoryPool {
     /** The principals whose next read does not fit into their share. Their later reads must not overtake it. */
     private final Set<Owner> blocked = new HashSet<>();
 
-    private final Capacity waitingRequests =
-            new Capacity("waiting_read_bytes", Runtime.getRuntime().maxMemory() / STATE_HEAP_DIVISOR);
-    private final Capacity connectionState =
-            new Capacity("connection_state_bytes", Runtime.getRuntime().maxMemory() / STATE_HEAP_DIVISOR);
+    /** The limit on all {@link StateAllowance}s, and on the requests of the reads that wait. */
+    private final Capacity connectionState;
+
     private final AtomicInteger waitingReads = new AtomicInteger();
 
     private final LongSupplier bytesMax;
@@ -88,6 +86,12 @@ public final class ResponseMemoryPool {
 
     /** Creates a pool in which each principal has a fair share. */
     public ResponseMemoryPool(LongSupplier bytesMax, Function<Principal, Owner> owners) {
+        this(bytesMax, owners, new Capacity("connection_bytes", HeapBudget.CONNECTIONS.bytes()));
+    }
+
+    /** @param connectionState the limit in bytes on what connections and calls keep besides their responses */
+    public ResponseMemoryPool(LongSupplier bytesMax, Function<Principal, Owner> owners, Capacity connectionState) {
+        this.connectionState = connectionState;
         this.bytesMax = bytesMax;
         this.owners = owners;
         this.capacity = new Capacity("response_bytes", bytesMax);
@@ -95,11 +99,6 @@ public final class ResponseMemoryPool {
 
     public Capacity capacity() {
         return capacity;
-    }
-
-    /** Returns the limit on the requests of the reads that wait for memory. */
-    public Capacity waitingRequests() {
-        return waitingRequests;
     }
 
     /** Returns the limit on all {@link StateAllowance}s. */
@@ -152,8 +151,8 @@ public final class ResponseMemoryPool {
     private boolean tryEnqueue(Waiter waiter) {
         Account account = waiter.reservation().account;
         Waiters queue = waiting.getOrDefault(account.connection, new Waiters());
-        if (queue.requestBytes > waitingRequests.available(account.owner()) / CONNECTION_SHARE_DIVISOR
-                || !waitingRequests.tryAdd(account.owner(), waiter.requestBytes())) {
+        if (queue.requestBytes > connectionState.available(account.owner()) / CONNECTION_SHARE_DIVISOR
+                || !connectionState.tryAdd(account.owner(), waiter.requestBytes())) {
             return false;
         }
         waiting.put(account.connection, queue);
@@ -171,7 +170,7 @@ public final class ResponseMemoryPool {
             return false;
         }
         queue.requestBytes -= waiter.requestBytes();
-        waitingRequests.add(account.owner(), -waiter.requestBytes());
+        connectionState.add(account.owner(), -waiter.requestBytes());
         waitingReads.decrementAndGet();
         if (queue.reads.isEmpty()) {
             waiting.remove(account.connection);
@@ -259,6 +258,14 @@ public final class ResponseMemoryPool {
         /** Returns the allowance for what the call keeps between requests. It ends with this account. */
         public StateAllowance state() {
             return state;
+        }
+
+        /**
+         * Creates an allowance of the same owner that can end before or after this account. The caller must close it.
+         */
+        public StateAllowance newAllowance() {
+            Owner holder = owner();
+            return new StateAllowance(connectionState, () -> holder);
         }
 
         /** Returns whether the call has ended. */

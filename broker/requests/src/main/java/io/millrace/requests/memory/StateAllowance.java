@@ -2,6 +2,7 @@ package io.millrace.requests.memory;
 
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
+import java.util.List;
 import java.util.function.Supplier;
 
 /**
@@ -9,6 +10,8 @@ import java.util.function.Supplier;
  * broker share one {@link Capacity}. Thread-safe.
  */
 public final class StateAllowance {
+    private static final int NAME_BYTES = 128;
+
     private final Capacity capacity;
     private final Supplier<Owner> owner;
     private long heldBytes;
@@ -35,7 +38,30 @@ public final class StateAllowance {
         }
     }
 
-    synchronized void close() {
+    /**
+     * Sets the total that this allowance holds.
+     *
+     * @throws io.millrace.node.error.ApiException OVERLOADED if it must grow and cannot; it then keeps its size
+     */
+    public synchronized void resize(long bytes) {
+        if (bytes <= heldBytes) {
+            release(heldBytes - bytes);
+        } else if (!tryAdd(bytes - heldBytes)) {
+            throw capacity.overloaded(owner.get(), capacity.limit()).asException();
+        }
+    }
+
+    /** Returns the approximate heap size of a list of names, with an entry for each in another collection. */
+    public static long heapBytesOf(List<String> names) {
+        long bytes = 0;
+        for (String name : names) {
+            bytes += NAME_BYTES + 2L * name.length();
+        }
+        return bytes;
+    }
+
+    /** Releases everything. Later additions fail. Idempotent. */
+    public synchronized void close() {
         release(heldBytes);
         closed = true;
     }

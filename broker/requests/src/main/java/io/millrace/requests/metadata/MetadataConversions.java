@@ -23,6 +23,7 @@ public final class MetadataConversions {
                 .setId(topic.id())
                 .setUuid(topic.uuid().toString())
                 .setReplicationFactor(topic.effectiveReplicationFactor())
+                .setOwner(topic.owner())
                 .addAllWarnings(ReplicationWarnings.of(topic))
                 .putAllSettings(TopicSettings.of(topic.effectiveSettings()).toMap());
         for (int number = 0; number < topic.partitionCount(); number++) {

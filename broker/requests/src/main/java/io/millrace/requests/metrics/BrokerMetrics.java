@@ -21,6 +21,7 @@ import io.millrace.coordinator.route.RouteCoordinator;
 import io.millrace.coordinator.schema.SchemaCoordinator;
 import io.millrace.node.capacity.CapacityRegistry;
 import io.millrace.node.replicas.BrokerTiering;
+import io.millrace.node.security.quota.StorageQuota;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.log.redo.RedoLog;
@@ -49,6 +50,8 @@ public final class BrokerMetrics implements AutoCloseable {
     private final ClientPortMeters clientPort = new ClientPortMeters(registry);
     private final CapacityRegistry capacities = new CapacityRegistry();
     private final CapacityMeters capacityMeters = new CapacityMeters(registry);
+    private final OwnerMeters ownerMeters = new OwnerMeters(registry);
+    private volatile Supplier<List<StorageQuota.Usage>> storage = List::of;
     private final Timer journalFsyncs;
     private volatile LongSupplier droppedLines = () -> 0;
     private volatile Runnable refreshStalls = () -> {};
@@ -125,6 +128,10 @@ public final class BrokerMetrics implements AutoCloseable {
         Gauge.builder("millrace.schema.subjects", () -> schemas.size().subjects())
                 .description("Subjects in the registry, including soft-deleted ones. 0 except on their coordinator.")
                 .register(registry);
+    }
+
+    public void registerStorage(StorageQuota quota) {
+        storage = quota::usages;
     }
 
     /** Returns the registry whose capacities get gauges and the health problem CAPACITY_LOW. */
@@ -214,6 +221,8 @@ public final class BrokerMetrics implements AutoCloseable {
             }
             refreshStalls.run();
             capacityMeters.refresh(capacities.fullest());
+            ownerMeters.refreshShares(capacities.shares());
+            ownerMeters.refreshStorage(storage.get());
             return registry.scrape();
         }
     }

@@ -32,6 +32,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The admission of one request's records for one partition. The steps appear in the order in which they run: authorize,
@@ -82,6 +83,9 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
     /** Completes when the records are committed. A refusal is thrown, or fails the stage. */
     CompletionStage<ProduceResponse> start() {
         authorize();
+        if (!isCopier()) {
+            services.storage().require(services.metadata().get(), records.getTopic());
+        }
         return throttle();
     }
 
@@ -112,11 +116,16 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
     }
 
     /** The copier has no quota, because it writes the records of all tenants. */
+    private boolean isCopier() {
+        return caller().roleVersion() != 0;
+    }
+
+    private @Nullable Throttle rateQuota() {
+        return isCopier() ? null : services.quota().of(context.caller().principal(), request.clientId);
+    }
+
     private CompletionStage<ProduceResponse> throttle() {
-        Throttle throttle = caller().roleVersion() != 0
-                ? null
-                : services.quota().of(context.caller().principal(), request.clientId);
-        return ThrottledWrite.start(throttle, records, request.timeoutMillis, context, delayed -> {
+        return ThrottledWrite.start(rateQuota(), records, request.timeoutMillis, context, delayed -> {
             if (delayed) {
                 authorize();
             }
@@ -177,6 +186,7 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
             return CompletableFuture.completedFuture(
                     response(valid, NOTHING_WRITTEN, List.of()).build());
         }
+        chargeExpansion(produce);
         RecordBatch first = ProducerBatches.first(produce.batches());
         if (first.timestampType() == TimestampType.LOG_APPEND_TIME) {
             onStamped.accept(first.maxTimestampMillis());
@@ -189,6 +199,18 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
             leaders.remoteLeader(valid.target(), caller).ifPresent(response::setLeader);
             return response.build();
         });
+    }
+
+    /**
+     * Charges what is stored beyond the size of the request, for which {@link #throttle} has paid. A topic that
+     * requires another codec can make a batch a thousand times larger. The client's next write waits for this debt.
+     */
+    private void chargeExpansion(PartitionRequest.Produce produce) {
+        long extraBytes = (long) produce.batches().sizeBytes() - records.getSerializedSize();
+        Throttle throttle = extraBytes > 0 ? rateQuota() : null;
+        if (throttle != null) {
+            throttle.charge(extraBytes);
+        }
     }
 
     private CompletionStage<PartitionReply> route(ValidatedProduce valid, PartitionRequest.Produce produce) {

@@ -36,9 +36,9 @@ import java.util.concurrent.atomic.AtomicLong;
  * response instead.
  *
  * <p>A valid write can fail with {@code NO_LEADER}, {@code REPLICA_FAILED}, {@code NOT_ENOUGH_REPLICAS},
- * {@code DISK_FULL}, {@code OVERLOADED}, {@code QUOTA_EXCEEDED}, {@code REQUEST_TIMED_OUT}, or
- * {@code COORDINATOR_UNAVAILABLE} if it needs the schema registry or a transaction coordinator. After
- * {@code OUTCOME_UNKNOWN}, the records may have been written.
+ * {@code DISK_FULL}, {@code OVERLOADED}, {@code QUOTA_EXCEEDED}, {@code STORAGE_QUOTA_EXCEEDED},
+ * {@code REQUEST_TIMED_OUT}, or {@code COORDINATOR_UNAVAILABLE} if it needs the schema registry or a transaction
+ * coordinator. After {@code OUTCOME_UNKNOWN}, the records may have been written.
  *
  * <p>An idempotent batch can also fail with {@code UNKNOWN_PRODUCER}, {@code PRODUCER_FENCED},
  * {@code OUT_OF_ORDER_SEQUENCE} or {@code DUPLICATE_TOO_OLD}. A write in a transaction can also fail with

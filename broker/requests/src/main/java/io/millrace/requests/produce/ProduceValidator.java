@@ -39,6 +39,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.IntConsumer;
@@ -62,6 +63,8 @@ public final class ProduceValidator {
     static final int COMPRESSED_BATCHES_MAX = 256;
 
     /** An imported record may be a nested dead letter. */
+    private static final int ROUND_ROBIN_COUNTERS_MAX = 4_096;
+
     private static final int IMPORTED_HEADERS_MAX = RecordLimits.HEADERS_MAX + 1_000;
 
     private final TopicSettingsCache settingsCache = new TopicSettingsCache();
@@ -70,8 +73,10 @@ public final class ProduceValidator {
     private final int requestBytesMax;
     private final int decompressedBytesMax;
     private final LongSupplier wallClockMillis;
-    /** The round-robin counter of each topic, for requests without a key. */
+    /** The round-robin counter of each topic id, for requests without a key. */
     private final Map<Long, AtomicInteger> roundRobinCounters = new ConcurrentHashMap<>();
+
+    private volatile boolean hasDroppedCounters;
 
     /**
      * Creates a validator.
@@ -630,8 +635,16 @@ public final class ProduceValidator {
     }
 
     private int nextRoundRobinPartition(TopicMetadata topic) {
+        // The counters of deleted topics would otherwise accumulate. A topic that loses its counter starts anywhere.
+        if (roundRobinCounters.size() > ROUND_ROBIN_COUNTERS_MAX) {
+            hasDroppedCounters = true;
+            roundRobinCounters.clear();
+        }
         int counter = roundRobinCounters
-                .computeIfAbsent(topic.id(), id -> new AtomicInteger())
+                .computeIfAbsent(
+                        topic.id(),
+                        id -> new AtomicInteger(
+                                hasDroppedCounters ? ThreadLocalRandom.current().nextInt() : 0))
                 .getAndIncrement();
         return Math.floorMod(counter, topic.partitionCount());
     }

@@ -1,11 +1,14 @@
 package io.millrace.requests.produce;
 
+import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.node.capacity.PerOwner;
 import io.millrace.node.security.quota.RateQuota;
+import io.millrace.node.security.quota.StorageQuota;
 import io.millrace.requests.metadata.LeaderHints;
 import io.millrace.requests.request.AccessControl;
 import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 
 /**
  * What the admission of a write depends on.
@@ -15,6 +18,8 @@ import java.util.concurrent.Executor;
 public record WriteServices(
         AccessControl access,
         RateQuota quota,
+        StorageQuota storage,
+        Supplier<ClusterMetadata> metadata,
         ProduceValidator validator,
         SchemaValidator schemas,
         PerOwner<TransactionCoordinatorClient> transactions,

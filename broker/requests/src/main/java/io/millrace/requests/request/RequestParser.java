@@ -38,12 +38,20 @@ public final class RequestParser {
 
     static final int DEPTH_MAX = 16;
 
+    /** The approximate heap size of an empty message or string. */
+    private static final long ELEMENT_BYTES = 64;
+
+    private static final long NUMBER_BYTES = 16;
+
     private final CodedInputStream in;
     private final IdentityHashMap<FieldDescriptor, int[]> counts = new IdentityHashMap<>(4);
+    private final boolean limitsElements;
     private int unknownFields;
+    private long heapBytes;
 
-    private RequestParser(CodedInputStream in) {
+    private RequestParser(CodedInputStream in, boolean limitsElements) {
         this.in = in;
+        this.limitsElements = limitsElements;
     }
 
     /**
@@ -58,13 +66,29 @@ public final class RequestParser {
     @SuppressWarnings("unchecked") // A message's parser returns the same message type.
     public static <T extends Message> T parse(T prototype, ByteBuffer encoded) {
         try {
-            new RequestParser(CodedInputStream.newInstance(encoded.duplicate()))
+            new RequestParser(CodedInputStream.newInstance(encoded.duplicate()), true)
                     .scan(prototype.getDescriptorForType(), 1);
             int encodedBytes = encoded.remaining();
             Parser<? extends Message> parser = DiscardUnknownFieldsParser.wrap(prototype.getParserForType());
             Message request = ByteStrings.parseAliased(parser, encoded);
             boolean isPadded = encodedBytes > 2L * request.getSerializedSize();
             return (T) (isPadded ? parser.parseFrom(request.toByteArray()) : request);
+        } catch (IOException e) {
+            throw ExceptionMapper.malformed(e).asException();
+        }
+    }
+
+    /**
+     * Returns the approximate heap size of a request after parsing, without parsing it.
+     *
+     * @param limitsElements whether the limits of {@link #parse} apply
+     * @throws ApiException INVALID_REQUEST if the bytes are malformed or exceed a limit
+     */
+    public static long heapBytes(Descriptor type, byte[] encoded, boolean limitsElements) {
+        try {
+            RequestParser parser = new RequestParser(CodedInputStream.newInstance(encoded), limitsElements);
+            parser.scan(type, 1);
+            return encoded.length + parser.heapBytes;
         } catch (IOException e) {
             throw ExceptionMapper.malformed(e).asException();
         }
@@ -94,7 +118,11 @@ public final class RequestParser {
                 if (field.isRepeated()) {
                     count(field);
                 }
+                int start = in.getTotalBytesRead();
                 in.skipField(tag);
+                if (field.getJavaType() == FieldDescriptor.JavaType.STRING) {
+                    heapBytes += ELEMENT_BYTES + in.getTotalBytesRead() - start; // A string is a copy.
+                }
             }
         }
     }
@@ -118,7 +146,8 @@ public final class RequestParser {
 
     private void count(FieldDescriptor field) {
         int count = ++counts.computeIfAbsent(field, first -> new int[1])[0];
-        if (count > ELEMENTS_MAX && count > limitOf(field)) {
+        heapBytes += field.getJavaType() == FieldDescriptor.JavaType.MESSAGE ? ELEMENT_BYTES : NUMBER_BYTES;
+        if (limitsElements && count > ELEMENTS_MAX && count > limitOf(field)) {
             throw invalid(field.getName(), "has more than " + limitOf(field) + " entries; send smaller requests");
         }
     }
@@ -132,6 +161,7 @@ public final class RequestParser {
     }
 
     private void countUnknown() {
+        heapBytes += 2 * ELEMENT_BYTES;
         if (++unknownFields > UNKNOWN_FIELDS_MAX) {
             throw invalid("message", "has more than " + UNKNOWN_FIELDS_MAX + " unknown fields");
         }

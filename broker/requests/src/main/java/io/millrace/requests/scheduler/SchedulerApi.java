@@ -101,14 +101,15 @@ public final class SchedulerApi {
      * {@code WRITE} on the topic.
      *
      * <p>Fails with {@code UNKNOWN_PARTITION}, {@code MESSAGE_TOO_LARGE}, {@code QUOTA_EXCEEDED},
-     * {@code TOO_MANY_SCHEDULED_MESSAGES}, or {@code INVALID_REQUEST} if a record violates the topic's rules or is due
-     * in more than 366 days.
+     * {@code STORAGE_QUOTA_EXCEEDED}, {@code TOO_MANY_SCHEDULED_MESSAGES}, or {@code INVALID_REQUEST} if a record
+     * violates the topic's rules or is due in more than 366 days.
      */
     public CompletionStage<ScheduleMessagesResponse> scheduleMessages(
             ScheduleMessagesRequest request, RequestContext caller) {
         TopicMetadata topic = authorized(caller, Operation.WRITE, request.getTopic());
         List<Submission> messages = validator.validate(topic, request.getMessagesList());
         UUID key = ScheduleValidator.requestKey(topic, request.getRequestId(), request);
+        quotas.storage().require(topic);
         quotas.produce().require(caller.principal(), request.getSerializedSize());
         return store(topic, key, messages, Optional.empty(), caller).thenApply(stored -> {
             ScheduleMessagesResponse.Builder response = ScheduleMessagesResponse.newBuilder();
@@ -138,6 +139,7 @@ public final class SchedulerApi {
         }
         List<Submission> messages = validator.validate(topic, List.of(message.build()));
         UUID key = ScheduleValidator.requestKey(topic, request.getRequestId(), request);
+        quotas.storage().require(topic);
         quotas.produce().require(caller.principal(), request.getSerializedSize());
         // The message is looked up, because a check may have decided it if this request is a retry.
         return store(topic, key, messages, Optional.of(half), caller)

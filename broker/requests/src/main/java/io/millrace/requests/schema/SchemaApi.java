@@ -3,6 +3,7 @@ package io.millrace.requests.schema;
 import com.google.rpc.Code;
 import io.millrace.common.dispatch.FairExecutor;
 import io.millrace.common.dispatch.Tenant;
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.coordinator.format.SchemaCommand;
 import io.millrace.coordinator.format.SchemaReply;
 import io.millrace.coordinator.schema.SchemaCoordinatorClient;
@@ -69,7 +70,7 @@ import java.util.function.Supplier;
  */
 public final class SchemaApi {
     private static final int THREADS = Math.max(2, Runtime.getRuntime().availableProcessors() / 2);
-    private static final long BACKLOG_BYTES_MAX = 32 << 20;
+    private static final long BACKLOG_BYTES_MAX = Math.min(32 << 20, HeapBudget.REQUESTS.bytes());
     /** Leaves room in the backlog for the later steps of a request with a large schema. */
     private static final long PARSED_CHARGE_MAX = BACKLOG_BYTES_MAX / 4;
 

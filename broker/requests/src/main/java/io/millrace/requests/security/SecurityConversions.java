@@ -1,5 +1,6 @@
 package io.millrace.requests.security;
 
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.User;
 import io.millrace.node.error.RequestError;
 import io.millrace.protocol.protobuf.AclConversions;
@@ -26,6 +27,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -107,8 +109,12 @@ final class SecurityConversions {
     }
 
     static QuotaEntity entity(AlterQuotaRequest request) {
-        if (request.hasClient() && (!request.getPrincipal().isEmpty() || request.getConnections() != 0)) {
-            throw new RequestError.InvalidRequest("client", "cannot be combined with principal or connections")
+        if (request.hasClient()
+                && (!request.getPrincipal().isEmpty()
+                        || request.getConnections() != 0
+                        || request.getStorageBytes() != 0)) {
+            throw new RequestError.InvalidRequest(
+                            "client", "cannot be combined with principal, connections or storage_bytes")
                     .asException();
         }
         return parse(request.hasClient() ? "client" : "principal", QuotaConversions.entity(request)::requireValid);
@@ -120,6 +126,18 @@ final class SecurityConversions {
             throw new RequestError.InvalidRequest("quota", "sets no limit; use 0 to remove a limit").asException();
         }
         return limits;
+    }
+
+    /**
+     * Returns a change that all brokers can decode. Below its feature level, a storage limit is refused, and the
+     * removal of one is dropped, because there is none.
+     */
+    static Quota supported(Quota change, int featureLevel) {
+        Optional<String> refusal = FeatureRange.refusal("a storage quota", FeatureRange.OWNERSHIP_LEVEL, featureLevel);
+        if (refusal.isPresent() && change.storageBytes().orElse(0) > 0) {
+            throw new RequestError.InvalidRequest("storage_bytes", refusal.get()).asException();
+        }
+        return refusal.isPresent() ? change.withStorageBytes(OptionalLong.empty()) : change;
     }
 
     static UserListing listing(User user) {

@@ -28,6 +28,7 @@ import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -58,6 +59,9 @@ final class Acquisition {
     private final @Nullable Throttle throttle;
     private final long deadlineMillis;
     private final Executor executor;
+
+    /** The first offset on the local disk of each partition whose read has failed because of the object store. */
+    private final Map<PartitionKey, Long> localStartOffsets = new ConcurrentHashMap<>();
 
     /** The estimate that the quota was charged and that is not settled yet. One stage at a time accesses it. */
     private long prepaidBytes;
@@ -149,7 +153,11 @@ final class Acquisition {
                         reserved -> {
                             leases.sort(Acquisition::compare);
                             boolean isKafka = member.sessionId() != 0;
-                            return new MessageReader(backend.reader(caller), acquired.getReadCommitted(), isKafka)
+                            return new MessageReader(
+                                            backend.reader(caller),
+                                            acquired.getReadCommitted(),
+                                            isKafka,
+                                            localStartOffsets::put)
                                     .read(leases.stream().map(Lease::location).toList(), bytesMax, timeoutMillis);
                         },
                         executor)
@@ -161,7 +169,13 @@ final class Acquisition {
                     if (thrown != null) {
                         boolean unreadable = ApiException.unwrap(thrown) instanceof ApiException known
                                 && known.error() instanceof RequestError.RequestTimedOut;
-                        endLeases(backend, member, caller, leases, unreadable ? Action.UNREADABLE : Action.RETURN);
+                        endLeases(
+                                backend,
+                                member,
+                                caller,
+                                leases,
+                                unreadable ? Action.UNREADABLE : Action.RETURN,
+                                localStartOffsets);
                     }
                 });
     }
@@ -215,8 +229,8 @@ final class Acquisition {
         }
         deliveries.forEach(it -> backend.metrics()
                 .onDelivered(it.partition().topic(), it.leases().size(), sizeOf(it.contents())));
-        endLeases(backend, member, caller, lost, Action.LOST);
-        endLeases(backend, member, caller, unread, Action.UNREADABLE);
+        endLeases(backend, member, caller, lost, Action.LOST, Map.of());
+        endLeases(backend, member, caller, unread, Action.UNREADABLE, localStartOffsets);
         return deliveries;
     }
 
@@ -249,7 +263,12 @@ final class Acquisition {
 
     /** Makes one attempt to end leases that the member never saw. If it fails, the leases expire. */
     static void endLeases(
-            ShareBackend backend, ShareSubscriber member, RequestContext caller, List<Lease> leases, Action action) {
+            ShareBackend backend,
+            ShareSubscriber member,
+            RequestContext caller,
+            List<Lease> leases,
+            Action action,
+            Map<PartitionKey, Long> localStartOffsets) {
         if (leases.isEmpty()) {
             return;
         }
@@ -265,6 +284,7 @@ final class Acquisition {
                 .addAllOffsets(offsets)
                 .setAction(action)
                 .setDeliveryCount(batch.deliveryCount())
+                .setLocalStartOffset(localStartOffsets.getOrDefault(batch.partition(), 0L))
                 .build()));
         long deadline = backend.nowMillis().getAsLong()
                 + backend.timeouts().defaultTimeout().toMillis();

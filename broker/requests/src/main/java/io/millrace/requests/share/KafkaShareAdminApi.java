@@ -5,7 +5,6 @@ import static io.millrace.coordinator.share.state.ShareMessages.kafkaCommand;
 import io.millrace.controller.setting.SettingCatalog;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
-import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.share.state.ShareSettings;
 import io.millrace.node.error.GroupError;
 import io.millrace.protocol.security.Operation;
@@ -20,7 +19,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -123,9 +121,9 @@ public final class KafkaShareAdminApi {
     }
 
     /**
-     * Changes a group's settings, or only validates the change. Requires {@code ALTER_CONFIGS} on the group. Fails with
-     * {@code TOO_MANY_GROUPS}, {@code INVALID_REQUEST} for an unknown setting or an invalid value, or
-     * {@code UNKNOWN_GROUP} if the group does not exist and nothing is set.
+     * Changes a group's settings, or only validates the change. Requires the rights of
+     * {@link ShareAdminApi#alterShareGroup}. Fails with {@code TOO_MANY_GROUPS}, {@code INVALID_REQUEST} for an unknown
+     * setting or an invalid value, or {@code UNKNOWN_GROUP} if the group does not exist and nothing is set.
      */
     public CompletionStage<Void> alter(
             String group,
@@ -135,12 +133,11 @@ public final class KafkaShareAdminApi {
             RequestContext caller) {
         backend.requireGroup(caller, Operation.ALTER_CONFIGS, group);
         if (validateOnly) {
-            ShareCoordinatorClient.validate(changes, reset);
-            return CompletableFuture.completedFuture(null);
+            return admin.checkChange(group, SETTINGS.canonical(changes), reset, caller);
         }
         Map<String, ?> details = Map.of("settings", changes, "reset", reset);
-        return access.audited(caller, Resource.group(group), "alter-share-group", details, () -> backend.writer(caller)
-                .alter(kafkaCommand(group), changes, reset, backend.deadline(caller))
+        return access.audited(caller, Resource.group(group), "alter-share-group", details, () -> admin.alter(
+                        kafkaCommand(group), changes, reset, caller)
                 .thenAccept(done -> {}));
     }
 

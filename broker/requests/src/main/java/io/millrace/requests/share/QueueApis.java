@@ -14,7 +14,7 @@ public record QueueApis(
         ShareApi shares = new ShareApi(backend);
         return new QueueApis(
                 shares,
-                new ReceiveApi(backend.access(), shares),
+                new ReceiveApi(shares),
                 new ShareAdminApi(backend),
                 new ShareOffsetsApi(backend, groups),
                 new DeadLetterApi(backend),

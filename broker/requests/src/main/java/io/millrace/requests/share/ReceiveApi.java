@@ -2,27 +2,20 @@ package io.millrace.requests.share;
 
 import akka.NotUsed;
 import akka.stream.javadsl.Source;
-import io.millrace.node.capacity.Capacity;
 import io.millrace.protocol.v1.ReceiveRequest;
 import io.millrace.protocol.v1.ReceiveResponse;
 import io.millrace.requests.consume.OpenStreams;
 import io.millrace.requests.memory.ResponseBacklog;
 import io.millrace.requests.memory.ResponseMemoryPool;
-import io.millrace.requests.request.AccessControl;
 import io.millrace.requests.request.RequestContext;
 
 /** The implementation of {@code QueueService.Receive}. Thread-safe. */
 public final class ReceiveApi {
-    /** The heap per stream, which is several times what an idle one needs. */
-    private static final int HEAP_BYTES_PER_STREAM = 128 << 10;
-
     private final ShareApi shares;
-    private final OpenStreams streams;
+    private final OpenStreams streams = new OpenStreams();
 
-    ReceiveApi(AccessControl access, ShareApi shares) {
+    ReceiveApi(ShareApi shares) {
         this.shares = shares;
-        this.streams = new OpenStreams(
-                "receive_streams", Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_STREAM, access::owner);
     }
 
     /**
@@ -48,10 +41,5 @@ public final class ReceiveApi {
     /** Fails all current and future streams with {@code BROKER_NOT_READY}. Their consumers keep their leases. */
     public void stop() {
         var unused = streams.stop();
-    }
-
-    /** Returns the limit on open streams. */
-    public Capacity capacity() {
-        return streams.capacity();
     }
 }

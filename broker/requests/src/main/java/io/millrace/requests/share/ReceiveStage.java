@@ -24,6 +24,7 @@ import io.millrace.protocol.v1.Settlement;
 import io.millrace.requests.consume.OpenStreams;
 import io.millrace.requests.memory.ResponseBacklog;
 import io.millrace.requests.memory.ResponseMemoryPool;
+import io.millrace.requests.memory.StateAllowance;
 import io.millrace.requests.request.RequestContext;
 import java.time.Duration;
 import java.util.List;
@@ -102,6 +103,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
 
     private final class Logic extends TimerGraphStageLogic implements InHandler, OutHandler {
         private final CompletableFuture<Void> ended = new CompletableFuture<>();
+        private final StateAllowance allowance = memory.newAllowance();
         private final SettlementQueue settlements = new SettlementQueue();
 
         /** Runs results inside the stage. Futures complete on other threads, and must not touch its fields. */
@@ -148,7 +150,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
             setKeepGoing(true);
             try {
                 streams.add(
-                        caller,
+                        allowance,
                         ended,
                         () -> events.invoke(() -> abort(ClusterError.BrokerNotReady.STOPPING.asException())));
             } catch (ApiException full) {
@@ -167,6 +169,9 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
                     throw invalidSubscription("must be set in the first request, and only there");
                 } else if (request.hasSubscribe()) {
                     QueueSubscription given = request.getSubscribe();
+                    allowance.resize(OpenStreams.STREAM_BYTES
+                            + given.getSerializedSize()
+                            + StateAllowance.heapBytesOf(given.getTopicsList()));
                     String id =
                             given.getMemberId().isEmpty() ? UUID.randomUUID().toString() : given.getMemberId();
                     subscriber = new ShareSubscriber(given.getGroup(), id, given.getClientId(), given.getTopicsList());

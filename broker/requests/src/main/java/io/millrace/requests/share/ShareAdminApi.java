@@ -8,8 +8,10 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.share.state.ShareSettings;
 import io.millrace.coordinator.transfer.PartitionReader;
+import io.millrace.node.error.SecurityError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
@@ -95,8 +97,8 @@ public final class ShareAdminApi {
 
     /**
      * Changes a group's settings and returns all of them. Creates the group if necessary. Requires
-     * {@code ALTER_CONFIGS} on the group. Fails with {@code TOO_MANY_GROUPS}, or with {@code INVALID_REQUEST} for an
-     * unknown setting or an invalid value.
+     * {@code ALTER_CONFIGS} on the group. With a {@code dead.letter.topic}, {@link #checkChange} requires more.
+     * Fails with {@code TOO_MANY_GROUPS}, or with {@code INVALID_REQUEST} for an unknown setting or an invalid value.
      */
     public CompletionStage<AlterShareGroupResponse> alterShareGroup(
             AlterShareGroupRequest request, RequestContext caller) {
@@ -105,16 +107,63 @@ public final class ShareAdminApi {
         return access.change(
                 caller, Operation.ALTER_CONFIGS, Resource.group(group), "alter-share-group", details, () -> {
                     checkName("group", group);
-                    return backend.writer(caller)
-                            .alter(
-                                    command(group),
-                                    request.getSettingsMap(),
-                                    request.getResetList(),
-                                    backend.deadline(caller))
+                    return alter(command(group), request.getSettingsMap(), request.getResetList(), caller)
                             .thenApply(altered -> AlterShareGroupResponse.newBuilder()
                                     .putAllSettings(new TreeMap<>(altered.getSettingsMap()))
                                     .build());
                 });
+    }
+
+    /** Changes the settings of a group on which the caller has {@code ALTER_CONFIGS}. */
+    CompletionStage<ShareReply.Described> alter(
+            ShareCommand.Builder command, Map<String, String> requested, List<String> reset, RequestContext caller) {
+        ShareCoordinatorClient writer = backend.writer(caller);
+        long deadline = backend.deadline(caller);
+        Map<String, String> changes = ShareSettings.CATALOG.canonical(requested);
+        command.getAlterBuilder().setRunAs(CommonMessages.encode(access.runAs(caller)));
+        return checkChange(command.getGroup(), changes, reset, caller)
+                .thenCompose(done -> writer.alter(command, changes, reset, deadline));
+    }
+
+    /**
+     * Validates a change, and checks the rights for the dead.letter.topic that the group has afterwards. Choosing it
+     * needs {@code WRITE} on it. Every change needs {@code READ} on the group's topics, because settings such as ttl.ms
+     * decide which of their records are written there. Later topics and concurrent changes are checked at each write.
+     */
+    CompletionStage<Void> checkChange(
+            String group, Map<String, String> changes, List<String> reset, RequestContext caller) {
+        ShareCoordinatorClient.validate(changes, reset);
+        if (access.isSuperUser(caller) || (changes.isEmpty() && reset.isEmpty())) {
+            return CompletableFuture.completedFuture(null);
+        }
+        return backend.coordinators(caller)
+                .describeOr(ShareReply.Described.getDefaultInstance(), group, backend.deadline(caller))
+                .thenAcceptAsync(
+                        current -> requireDeadLetterRights(current, changes, reset, caller),
+                        Tenant.current().on(backend.executor()));
+    }
+
+    private void requireDeadLetterRights(
+            ShareReply.Described group, Map<String, String> changes, List<String> reset, RequestContext caller) {
+        String name = ShareSettings.NAMED_TOPIC;
+        String target = changes.getOrDefault(name, reset.contains(name) ? "" : group.getSettingsOrDefault(name, ""));
+        if (target.isEmpty()) {
+            return;
+        }
+        if (ShareSettings.directsDeadLetters(changes)) {
+            access.require(caller, Operation.WRITE, Resource.topic(target));
+        }
+        for (long id : group.getTopicIdsList()) {
+            Optional<Resource> source = backend.topics().topicWithId(id).map(it -> Resource.topic(it.name()));
+            if (source.isPresent() && !access.allows(caller, Operation.READ, source.get())) {
+                var unused = access.deny(caller, Operation.READ, source.get());
+                throw new SecurityError.NotAuthorized(
+                                Operation.READ.name(),
+                                Resource.Type.TOPIC.name(),
+                                visibleName(id, caller).orElse(""))
+                        .asException();
+            }
+        }
     }
 
     /**

@@ -128,7 +128,7 @@ public final class ShareApi {
         List<Lease> leases = deliveries.stream()
                 .flatMap(delivery -> delivery.leases().stream())
                 .toList();
-        Acquisition.endLeases(backend, member, caller, leases, Action.RETURN);
+        Acquisition.endLeases(backend, member, caller, leases, Action.RETURN, Map.of());
     }
 
     /**

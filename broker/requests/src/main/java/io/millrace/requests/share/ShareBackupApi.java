@@ -27,6 +27,7 @@ import io.millrace.coordinator.share.state.ShareStateMachine;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.RequestError;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.v1.ExportShareGroupRequest;
 import io.millrace.protocol.v1.ExportShareGroupResponse;
 import io.millrace.protocol.v1.ImportStateResponse;
@@ -36,8 +37,10 @@ import io.millrace.requests.request.RequestContext;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The share-group operations of {@code backup.proto}. They convert between topic ids and names. Thread-safe.
@@ -60,8 +63,7 @@ public final class ShareBackupApi {
 
     /**
      * Returns a group's settings and cursors, and one page of its lanes or unfinished messages. Fails with
-     * {@code UNKNOWN_GROUP}, or with {@code COORDINATOR_UNAVAILABLE} while one of its topics is being created or
-     * deleted.
+     * {@code UNKNOWN_GROUP}, or with {@code COORDINATOR_UNAVAILABLE} while one of its topics is being created.
      */
     public CompletionStage<ExportShareGroupResponse> exportShareGroup(
             ExportShareGroupRequest request, RequestContext caller) {
@@ -113,6 +115,17 @@ public final class ShareBackupApi {
     /** Validates and converts a page. It compiles the expressions in the settings. */
     public SharePortableState.Builder fromProto(ShareGroupBackup backup) {
         var state = SharePortableState.newBuilder().putAllSettings(backup.getSettingsMap());
+        if (backup.hasDeadLetterAuthor()) {
+            ShareGroupBackup.Author author = backup.getDeadLetterAuthor();
+            check(
+                    author.getPrincipal().isEmpty() || author.getPrincipal().startsWith(Principal.USER + ":"),
+                    "dead_letter_author",
+                    "must have the form User:NAME");
+            state.getDeadLetterAuthorBuilder()
+                    .setPrincipal(author.getPrincipal())
+                    .setHost(author.getHost())
+                    .setMechanism(author.getMechanism());
+        }
         backup.getCursorsList().forEach(cursor -> state.addCursors(cursor(cursor)));
         backup.getMessagesList().forEach(message -> state.addMessages(message(message)));
         ShareCoordinatorClient.validate(backup.getSettingsMap(), List.of());
@@ -128,11 +141,22 @@ public final class ShareBackupApi {
         return state;
     }
 
+    /** Converts a page. It omits the topics that were deleted since the coordinator has exported it. */
     public ShareGroupBackup.Builder toProto(SharePortableState state) {
         ShareGroupBackup.Builder backup = ShareGroupBackup.newBuilder().putAllSettings(state.getSettingsMap());
+        if (state.hasDeadLetterAuthor()) {
+            backup.getDeadLetterAuthorBuilder()
+                    .setPrincipal(state.getDeadLetterAuthor().getPrincipal())
+                    .setHost(state.getDeadLetterAuthor().getHost())
+                    .setMechanism(state.getDeadLetterAuthor().getMechanism());
+        }
         for (StoredCursor cursor : state.getCursorsList()) {
+            String topic = nameOf(cursor.getTopicId());
+            if (topic == null) {
+                continue;
+            }
             backup.addCursorsBuilder()
-                    .setTopic(nameOf(cursor.getTopicId()))
+                    .setTopic(topic)
                     .setPartition(cursor.getPartition())
                     .setPosition(cursor.getPosition())
                     .setDeadLettered(cursor.getDeadLettered())
@@ -141,9 +165,13 @@ public final class ShareBackupApi {
                     .addAllRedrivenOffsets(cursor.getRedrivenOffsetsList());
         }
         for (StoredShareMessage message : state.getMessagesList()) {
+            String topic = nameOf(message.getTopicId());
+            if (topic == null) {
+                continue;
+            }
             StoredDelivery delivery = message.getDelivery();
             var added = backup.addMessagesBuilder()
-                    .setTopic(nameOf(message.getTopicId()))
+                    .setTopic(topic)
                     .setPartition(message.getPartition())
                     .setOffset(message.getOffset())
                     .setKeyHash(message.getKeyHash())
@@ -161,8 +189,12 @@ public final class ShareBackupApi {
             }
         }
         for (StoredLaneChunk chunk : state.getLanesList()) {
+            String topic = nameOf(chunk.getTopicId());
+            if (topic == null) {
+                continue;
+            }
             backup.addLanesBuilder()
-                    .setTopic(nameOf(chunk.getTopicId()))
+                    .setTopic(topic)
                     .setPartition(chunk.getPartition())
                     .setContent(
                             chunk.toBuilder().clearId().clearTopicId().build().toByteString());
@@ -205,13 +237,15 @@ public final class ShareBackupApi {
         check(bytes <= RecordClassifier.KEY_BYTES_MAX, "fairness_key", "must have at most 64 bytes");
     }
 
-    private String nameOf(long topicId) {
-        return backend.topics()
-                .topicWithId(topicId)
-                .orElseThrow(() -> new RequestError.CoordinatorUnavailable(
-                                "a topic of the group is being created or deleted")
-                        .asException())
-                .name();
+    /** Returns null for a deleted topic, and throws for one that this broker does not know yet. */
+    private @Nullable String nameOf(long topicId) {
+        // Read first, so that a topic that is created between the two lookups does not count as deleted.
+        long appliedIndex = backend.topics().metadata().appliedIndex();
+        Optional<TopicMetadata> topic = backend.topics().topicWithId(topicId);
+        if (topic.isEmpty() && topicId > appliedIndex) {
+            throw new RequestError.CoordinatorUnavailable("a topic of the group is being created").asException();
+        }
+        return topic.map(TopicMetadata::name).orElse(null);
     }
 
     private StoredCursor.Builder cursor(ShareGroupBackup.Cursor cursor) {

@@ -3,6 +3,7 @@ package io.millrace.requests.standby;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.InheritedSettings;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.Fence;
@@ -19,6 +20,7 @@ import io.millrace.protocol.protobuf.StandbyConversions;
 import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.protocol.v1.StateItem;
 import io.millrace.protocol.v1.TakeCheckpointRequest;
+import io.millrace.protocol.v1.TransactionLinks;
 import io.millrace.requests.request.RequestContext;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -26,6 +28,8 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -34,7 +38,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -89,6 +95,10 @@ final class CheckpointTaker {
     private final String pauseId = UUID.randomUUID().toString();
     private final Set<Long> knownVersions = new HashSet<>();
     private final Checkpoint.Builder result = Checkpoint.newBuilder();
+
+    /** By topic id. A failure counts only if the topic still exists at the end. */
+    private final Map<Long, String> unreadableLogs = new ConcurrentHashMap<>();
+
     private long itemBytes;
 
     /** @param first metadata that includes every change from before the request */
@@ -119,6 +129,7 @@ final class CheckpointTaker {
                         .thenCompose(read -> readItems(Step.OUTPUTS))
                         .thenCompose(read -> latestMetadata())
                         .thenComposeAsync(this::readTopics, api.backend().executor())))
+                .thenCompose(done -> readLinks())
                 .thenCompose(done -> readItems(Step.DEFINITIONS))
                 .thenCompose(done -> request.getOmitItems()
                         ? completedFuture(null)
@@ -147,10 +158,36 @@ final class CheckpointTaker {
             return read.handle((done, thrown) -> 0).thenCompose(this::pause).thenCompose(after -> {
                 if (before.isEmpty() || !before.equals(after)) {
                     addUnavailable("the pause of commits has ended early, or a transaction cannot write its markers");
+                } else {
+                    setCommitVersion(after);
                 }
                 return read;
             });
         });
+    }
+
+    private synchronized void setCommitVersion(String version) {
+        result.setCommitVersion(version);
+    }
+
+    /** Runs after the pause. The links may include later commits, which can only make a standby hold back more. */
+    private CompletionStage<Void> readLinks() {
+        if (first.featureLevel() < FeatureRange.OWNERSHIP_LEVEL) {
+            return completedFuture(null);
+        } else if (first.topic(TopicName.TRANSACTIONS).isEmpty()) {
+            setLinks(TransactionLinks.getDefaultInstance());
+            return completedFuture(null);
+        } else if (request.getLinksSince().isEmpty()) {
+            return completedFuture(null);
+        }
+        return api.transactions()
+                .linksSince(pauseId, fence, request.getLinksSince(), deadline())
+                .exceptionally(thrown -> Optional.empty())
+                .thenAccept(links -> links.ifPresent(this::setLinks));
+    }
+
+    private synchronized void setLinks(TransactionLinks links) {
+        result.setLinks(links);
     }
 
     private CompletionStage<String> pause(int millis) {
@@ -181,7 +218,7 @@ final class CheckpointTaker {
                                         it.getKey(),
                                         it.getValue(),
                                         item -> transfer.read(calls, item))));
-                reads.add(unlessUnavailable(topic.name() + "-" + partition, read));
+                reads.add(unlessUnavailable(topic.name() + "-" + partition, read, this::addUnavailable));
             }
         }
         return allOf(reads.stream());
@@ -232,10 +269,14 @@ final class CheckpointTaker {
                         partitions,
                         LOOKUPS_IN_FLIGHT_MAX,
                         it -> unlessUnavailable(
-                                it.toString(), readLog(it, deadline).thenAccept(log -> logs.put(it.key(), log))))
+                                it.toString(),
+                                readLog(it, deadline).thenAccept(log -> logs.put(it.key(), log)),
+                                reason -> unreadableLogs.putIfAbsent(it.key().topicId(), reason)))
                 .thenRunAsync(
                         () -> {
-                            topics.forEach(topic -> addTopic(topic, logs));
+                            // The tools of earlier releases cannot read a backup that has owners.
+                            boolean withOwners = metadata.featureLevel() >= FeatureRange.OWNERSHIP_LEVEL;
+                            topics.forEach(topic -> addTopic(topic, withOwners ? topic.owner() : "", logs));
                             metadata.brokerSettings()
                                     .overridesOf(OptionalInt.empty())
                                     .forEach((key, value) -> {
@@ -276,11 +317,12 @@ final class CheckpointTaker {
         });
     }
 
-    private void addTopic(TopicMetadata topic, Map<PartitionKey, Checkpoint.Log> logs) {
+    private void addTopic(TopicMetadata topic, String owner, Map<PartitionKey, Checkpoint.Log> logs) {
         var added = result.addTopicsBuilder()
                 .setName(topic.name())
                 .setId(Long.toString(topic.id()))
                 .setUuid(topic.uuid().toString())
+                .setOwner(owner)
                 .setReplicationFactor(topic.effectiveReplicationFactor())
                 .putAllSettings(topic.settings())
                 .putAllInherited(topic.effectiveSettings())
@@ -292,18 +334,19 @@ final class CheckpointTaker {
         }
     }
 
-    /**
-     * Items refer to topics by name, so the positions in a deleted topic must not appear beside its successor. A
-     * coordinator that has started during the call was neither read nor paused.
-     */
+    /** A coordinator that has started during the call was neither read nor paused. */
     private Checkpoint finish(ClusterMetadata last, long durationMillis) {
         for (TopicMetadata topic : last.topics().values()) {
-            if (first.topic(topic.name())
-                    .map(before -> before.id() != topic.id())
-                    .orElse(topic.hasInternalName())) {
+            if (topic.hasInternalName() && first.topic(topic.name()).isEmpty()) {
                 addUnavailable("topic " + topic.name() + " was created during the checkpoint");
             }
         }
+        List<Checkpoint.Topic> kept = withoutDeleted(result.getTopicsList(), first, last);
+        result.clearTopics().addAllTopics(kept);
+        kept.stream()
+                .map(topic -> unreadableLogs.get(Long.parseLong(topic.getId())))
+                .filter(Objects::nonNull)
+                .forEach(this::addUnavailable);
         LIMIT_DEFAULTS.forEach(key -> result.putConfiguredDefaults(
                 key, api.settings().startup().akka().getString("millrace." + key)));
         return result.setClusterId(last.clusterId().orElse(""))
@@ -312,12 +355,29 @@ final class CheckpointTaker {
                 .build();
     }
 
-    private CompletionStage<Void> unlessUnavailable(String subject, CompletionStage<Void> read) {
+    /**
+     * Omits each name whose topic was deleted during the call, so that no user can fail the checkpoint by deleting its
+     * topics. A new topic with the same name is omitted too: items refer to topics by name, and may have positions in
+     * the deleted topic.
+     */
+    static List<Checkpoint.Topic> withoutDeleted(
+            List<Checkpoint.Topic> topics, ClusterMetadata first, ClusterMetadata last) {
+        return topics.stream()
+                .filter(topic -> {
+                    Predicate<TopicMetadata> isSame = it -> it.id() == Long.parseLong(topic.getId());
+                    return first.topic(topic.getName()).stream().allMatch(isSame)
+                            && last.topic(topic.getName()).stream().anyMatch(isSame);
+                })
+                .toList();
+    }
+
+    private CompletionStage<Void> unlessUnavailable(
+            String subject, CompletionStage<Void> read, Consumer<String> reasons) {
         return read.exceptionally(thrown -> {
             if (!(ApiException.unwrap(thrown) instanceof ApiException expected)) {
                 throw new CompletionException(thrown);
             }
-            addUnavailable("cannot read " + subject + ": " + ApiException.describe(expected));
+            reasons.accept("cannot read " + subject + ": " + ApiException.describe(expected));
             return null;
         });
     }

@@ -10,6 +10,7 @@ import io.millrace.protocol.v1.StateItem;
 import io.millrace.requests.metadata.TopicLookup;
 import io.millrace.requests.scheduler.SchedulerApi;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /** The copy of scheduled messages. An item is a page of ids. A request with ids reads or removes those messages. */
@@ -23,7 +24,9 @@ record ScheduledTransfer(TopicLookup topics, SchedulerApi scheduler) implements 
     @Override
     public CompletionStage<StateItem> read(FencedCalls calls, StateItem request) {
         var command = SchedulerCommand.newBuilder();
-        if (request.getIdsCount() == 0) {
+        if (topics.metadata().topic(ScheduledId.topicOf(request.getName())).isEmpty() && request.getIdsCount() == 0) {
+            return CompletableFuture.completedFuture(StateItem.getDefaultInstance()); // deleted since the listing
+        } else if (request.getIdsCount() == 0) {
             return send(
                             calls,
                             request,

@@ -4,27 +4,29 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.RequestError;
-import io.millrace.requests.request.ConnectionId;
-import io.millrace.requests.request.RequestContext;
+import io.millrace.requests.memory.StateAllowance;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 
 class OpenStreamsTest {
     @Test
     void streamCountsAgainstTheLimitUntilItHasLeftItsGroup() {
-        OpenStreams streams = new OpenStreams("streams", 1, any -> Owner.NONE);
-        RequestContext caller = RequestContext.anonymous(ConnectionId.UNKNOWN);
+        OpenStreams streams = new OpenStreams();
+        Capacity pool = new Capacity("connection_bytes", OpenStreams.STREAM_BYTES);
+        Supplier<StateAllowance> allowance = () -> new StateAllowance(pool, () -> Owner.NONE);
         CompletableFuture<Void> left = new CompletableFuture<>();
-        streams.add(caller, left, () -> {});
+        streams.add(allowance.get(), left, () -> {});
 
-        assertThatThrownBy(() -> streams.add(caller, new CompletableFuture<>(), () -> {}))
+        assertThatThrownBy(() -> streams.add(allowance.get(), new CompletableFuture<>(), () -> {}))
                 .isInstanceOfSatisfying(ApiException.class, thrown -> assertThat(thrown.error())
                         .isInstanceOf(RequestError.Overloaded.class));
         left.complete(null);
-        assertThatCode(() -> streams.add(caller, new CompletableFuture<>(), () -> {}))
+        assertThatCode(() -> streams.add(allowance.get(), new CompletableFuture<>(), () -> {}))
                 .doesNotThrowAnyException();
     }
 }

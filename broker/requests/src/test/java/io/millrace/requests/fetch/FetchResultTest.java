@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatchBuilder;
@@ -13,6 +14,7 @@ import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.model.Payload;
 import java.lang.management.ManagementFactory;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.OptionalInt;
@@ -50,6 +52,24 @@ class FetchResultTest {
 
         assertThat(result.sizeBytes()).isLessThan(1_000);
         assertThat(result.heapBytes()).isGreaterThan(100 * 64);
+    }
+
+    /** Only the decoded records are charged, and they may be a tiny part of their batch. */
+    @Test
+    void decodedRecordsDoNotReferToTheirBatch() {
+        RecordBatchBuilder builder = new RecordBatchBuilder(10_000);
+        Bytes text = Bytes.utf8("text");
+        assertThat(builder.tryAppend(42, text, text, List.of(new Header("k", text))))
+                .isTrue();
+        byte[] batch = builder.build(Compression.NONE).toByteArray();
+        PartitionReply.Fetched fetched = new PartitionReply.Fetched(1, LogSlice.of(Payload.wrap(batch)), 0, 1);
+        FetchResponse response = FetchResult.of(fetched, FetchRequest.Format.RECORDS, 0, 1)
+                .response(new PartitionTarget("orders", 7, 0), OptionalInt.empty());
+        byte[] before = response.toByteArray();
+
+        Arrays.fill(batch, (byte) 0);
+
+        assertThat(response.toByteArray()).isEqualTo(before);
     }
 
     @ParameterizedTest

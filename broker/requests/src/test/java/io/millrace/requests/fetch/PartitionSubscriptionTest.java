@@ -2,9 +2,11 @@ package io.millrace.requests.fetch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import akka.NotUsed;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.typed.ActorRef;
 import akka.stream.javadsl.Sink;
+import akka.stream.javadsl.Source;
 import akka.stream.testkit.TestSubscriber;
 import akka.stream.testkit.javadsl.TestSink;
 import com.typesafe.config.ConfigFactory;
@@ -48,6 +50,7 @@ import io.millrace.requests.request.RequestContext;
 import io.millrace.requests.request.RequestTimeouts;
 import io.millrace.testing.Await;
 import java.io.ByteArrayOutputStream;
+import java.lang.ref.WeakReference;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
@@ -172,14 +175,16 @@ class PartitionSubscriptionTest {
     }
 
     private TestSubscriber.Probe<SubscribeResponse> subscribe(SubscribePartition.Builder... partitions) {
+        return source(partitions).runWith(TestSink.create(KIT.system().classicSystem()), KIT.system());
+    }
+
+    private Source<SubscribeResponse, NotUsed> source(SubscribePartition.Builder... partitions) {
         SubscribeRequest.Builder request = SubscribeRequest.newBuilder()
                 .setReadFrom(ReadFrom.ANY_REPLICA)
                 .setFormat(FetchRequest.Format.RECORD_BATCHES);
         List.of(partitions).forEach(request::addPartitions);
         return fetchApi.subscribe(
-                        request.build(),
-                        fetchApi.open(RequestContext.anonymous(ConnectionId.UNKNOWN), memory.open("test")))
-                .runWith(TestSink.create(KIT.system().classicSystem()), KIT.system());
+                request.build(), fetchApi.open(RequestContext.anonymous(ConnectionId.UNKNOWN), memory.open("test")));
     }
 
     private static SubscribePartition.Builder partition(int number) {
@@ -208,6 +213,21 @@ class PartitionSubscriptionTest {
         slow.cancel();
         fast.cancel();
         Await.untilAsserted(() -> assertThat(memory.bytes()).isZero());
+    }
+
+    /** Nothing accounts for a response that has been sent, and a stream can have 1,000 partitions. */
+    @Test
+    void partitionDoesNotRetainItsLastResponse() {
+        TestSubscriber.Probe<WeakReference<SubscribeResponse>> stream = source(partition(0))
+                .map(WeakReference::new)
+                .runWith(TestSink.create(KIT.system().classicSystem()), KIT.system());
+        stream.requestNext();
+        WeakReference<SubscribeResponse> sent = stream.requestNext();
+        Await.until("the response is collected", () -> {
+            System.gc();
+            return sent.get() == null;
+        });
+        stream.cancel();
     }
 
     @Test

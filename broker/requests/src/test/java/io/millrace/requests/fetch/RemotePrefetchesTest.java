@@ -44,7 +44,9 @@ class RemotePrefetchesTest {
     @Test
     void failureFreesItsSlotAndOnlyDamageIsReportedAfterTheBackoff() {
         assertThat(readyOfTen()).isEmpty();
-        downloads.get(0).completeExceptionally(new PartitionError.RemoteStorageUnavailable("t", 0, "").asException());
+        downloads
+                .get(0)
+                .completeExceptionally(new PartitionError.RemoteStorageUnavailable("t", 0, "", 0).asException());
         downloads.get(1).completeExceptionally(new PartitionError.RemoteObjectDamaged("t", 1, "").asException());
         assertThat(readyOfTen()).isEmpty();
         downloads.forEach(download -> download.complete(true));

@@ -176,6 +176,7 @@ class HealthCheckTest {
                 newAfterIndex,
                 RESERVE,
                 disk,
+                Optional.of("the largest owner is User:eve with 1 GiB"),
                 files,
                 List.of(),
                 clockDifferences));
@@ -283,6 +284,7 @@ class HealthCheckTest {
                 id -> true,
                 RESERVE,
                 new DiskReport(),
+                Optional::empty,
                 () -> files,
                 List::of,
                 List.of(),
@@ -376,6 +378,7 @@ class HealthCheckTest {
         assertThat(findings()).containsExactly("DISK_LOW broker 1");
         disk = new DiskReport.State(DiskSpace.LOW, 900);
         assertThat(findings()).containsExactly("DISK_FULL broker 1");
+        assertThat(check().findings().get(0).detail()).endsWith("the largest owner is User:eve with 1 GiB");
         disk = new DiskReport().state();
         assertThat(findings()).isEmpty();
     }

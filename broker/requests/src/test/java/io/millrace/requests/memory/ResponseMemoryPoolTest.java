@@ -199,14 +199,14 @@ class ResponseMemoryPoolTest {
     void waitsOfAStalledConnectionAreBoundedAndDelayNoOtherOne() {
         reserveUntilRejected("stalled");
         ResponseMemoryPool.Account stalled = memory.open("stalled");
-        var first = stalled.newReservation().await(MIB, memory.waitingRequests().limit() / 4, Long.MAX_VALUE);
+        var first = stalled.newReservation().await(MIB, memory.connectionState().limit() / 4, Long.MAX_VALUE);
 
         assertThat(await(stalled, MIB)).isCompletedExceptionally();
         assertThat(await(memory.open("other"), MIB)).isCompletedWithValue(true);
         assertThat(memory.isExhausted()).isFalse();
         stalled.close();
         assertThat(first).isCancelled();
-        assertThat(memory.waitingRequests().used()).isZero();
+        assertThat(memory.connectionState().used()).isZero();
     }
 
     @Test

@@ -167,7 +167,10 @@ public final class BackupDirectory implements Closeable {
         }
     }
 
-    /** Returns the object's last range, so that an object with only one is not downloaded twice. */
+    /**
+     * Verifies an object's checksum. It returns the last range that it has read, so that the caller need not download a
+     * small object again.
+     */
     private byte[] verifyObject(StoredFile object) throws IOException {
         MessageDigest digest = Sha256.newDigest();
         byte[] range = {};

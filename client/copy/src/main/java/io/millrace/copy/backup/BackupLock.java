@@ -67,7 +67,8 @@ final class BackupLock {
     }
 
     Closeable acquireLease() throws IOException {
-        listLeases(); // Fails without writing a lease, which could make the holder's renewal fail.
+        // Check for a holder before writing a lease. If the holder saw even a short-lived one, its renewal would fail.
+        listLeases();
         putLease();
         return () -> {
             store.delete(Objects.requireNonNull(lease));

@@ -36,12 +36,15 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -55,6 +58,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * One run of {@code backup create}. It takes a checkpoint, and stores its state and its records
  * (docs/design/recovery.md#checkpoints).
+ *
+ * <p>Whatever a user does with one topic affects only that topic in the restore point. Only an outage of the cluster or
+ * of the backup's store fails the run.
  */
 public final class BackupRun {
     private static final long SAVE_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(2);
@@ -62,6 +68,11 @@ public final class BackupRun {
     private static final long COMMIT_WAIT_MILLIS = 10_000;
     private static final int OFFSETS_PER_ENTRY = 100;
     private static final int ACLS_PER_ENTRY = 1_000;
+    private static final String PARTIAL = "a transaction can be partial";
+
+    private interface TopicCopy {
+        SavedTopic run() throws IOException;
+    }
 
     private final MillraceClient client;
     private final BackupDirectory directory;
@@ -72,7 +83,12 @@ public final class BackupRun {
     private final List<String> warnings = new ArrayList<>();
     private final Map<UUID, SavedTopic> reusable = new LinkedHashMap<>();
     private final List<StoredFile> points = new ArrayList<>();
+
+    /** The topics that exist, but that the current attempt cannot copy, with the reasons. */
+    private final Map<String, String> failedTopics = new TreeMap<>();
+
     private final String clusterId;
+    private int attempt;
     private int pruned;
     private long epoch;
     private long savedNanos;
@@ -113,6 +129,11 @@ public final class BackupRun {
         }
     }
 
+    /** Returns the existing topics that the new restore point lacks. Its warnings give the reasons. */
+    public Set<String> failedTopics() {
+        return Collections.unmodifiableSet(failedTopics.keySet());
+    }
+
     private void load(Manifest manifest) {
         if (!manifest.clusterId().equals(clusterId)) {
             throw new CopyException("the directory has a backup of cluster " + manifest.clusterId()
@@ -124,7 +145,8 @@ public final class BackupRun {
     }
 
     private RestorePoint capture() throws IOException {
-        for (int attempt = 1; ; attempt++) {
+        for (attempt = 1; ; attempt++) {
+            failedTopics.clear();
             try {
                 return captureOnce();
             } catch (StaleCheckpointException e) {
@@ -139,9 +161,20 @@ public final class BackupRun {
         }
     }
 
+    /**
+     * Handles a problem that affects single topics and may be temporary. It starts another attempt, except in the last
+     * attempt, which warns and continues.
+     */
+    private void retryOrWarn(String problem, String consequence) {
+        if (attempt < ATTEMPTS) {
+            throw new StaleCheckpointException(problem);
+        }
+        context.warnings().accept(consequence + ": " + problem);
+    }
+
     private RestorePoint captureOnce() throws IOException {
-        // A first checkpoint without a pause reads the idle state, and avoids a useless pause if something is
-        // unavailable.
+        // Take a checkpoint without a commit pause first. The client keeps its items, so the paused checkpoint
+        // transfers only those that have changed. If anything is unavailable, this fails before commits are paused.
         Checkpoint rehearsal = Checkpoints.requireAvailable(checkpoints.take(Duration.ZERO));
         StandbyRole.Kind role = rehearsal.getRole().getKind();
         refuseIf(
@@ -151,12 +184,12 @@ public final class BackupRun {
         boolean isStandby = role == StandbyRole.Kind.STANDBY;
         boolean needsExactEnds = rehearsal.getTransactional() && !commitPause.isZero() && !isStandby;
 
-        // After the checkpoint, a later transaction could replace a record of a compacted topic. These therefore come
-        // first.
+        // Copy compacted topics before the checkpoint. Afterwards, a transaction that the checkpoint omits could
+        // replace one of its records, and compaction could remove that record before it is copied.
         Map<String, SavedTopic> copiedById = new HashMap<>();
         for (Topic topic : rehearsal.getTopicsList()) {
             if (needsExactEnds && Checkpoints.isCompacted(topic)) {
-                copiedById.put(topic.getId(), copy(topic));
+                tryCopy(topic, () -> copy(topic)).ifPresent(copied -> copiedById.put(topic.getId(), copied));
             }
         }
         Checkpoint checkpoint = Checkpoints.requireAvailable(checkpoints.take(commitPause));
@@ -165,9 +198,10 @@ public final class BackupRun {
         }
         try (BackupDirectory.Output state = directory.create()) {
             Set<String> withDeliveries = saveState(checkpoint, entry -> write(entry, state));
-            checkpoint = Checkpoints.requireAvailable(checkpoints.withLaterEnds(checkpoint, withDeliveries));
+            checkpoint = withLaterEnds(checkpoint, withDeliveries);
             List<SavedTopic> topics =
                     saveTopics(checkpoint.getAtomic() ? checkpoint : afterRunningCommits(checkpoint), copiedById);
+            warnOfMissing(topics, rehearsal, checkpoint);
             if (isStandby || !checkpoint.getAtomic()) {
                 context.warnings()
                         .accept("a transaction that committed during the backup can be partial, because "
@@ -184,9 +218,30 @@ public final class BackupRun {
         }
     }
 
+    private void warnOfMissing(List<SavedTopic> saved, Checkpoint rehearsal, Checkpoint checkpoint) {
+        Set<String> missing = new TreeSet<>(Checkpoints.topicsOf(rehearsal).keySet());
+        missing.addAll(Checkpoints.topicsOf(checkpoint).keySet());
+        saved.forEach(topic -> missing.remove(topic.name()));
+        for (String name : missing) {
+            String reason = failedTopics.getOrDefault(name, "it was deleted during the run");
+            context.warnings().accept("topic " + name + " is not saved: " + reason);
+        }
+    }
+
+    private Checkpoint withLaterEnds(Checkpoint checkpoint, Set<String> withDeliveries) {
+        Checkpoint later = checkpoints.withLaterEnds(checkpoint, withDeliveries);
+        if (later.getUnavailableCount() > 0) {
+            retryOrWarn(
+                    String.join("; ", later.getUnavailableList()),
+                    "scheduled messages of " + withDeliveries + " that finished during the run may be missing");
+        }
+        return later;
+    }
+
     /**
-     * Without a pause, a saved group offset can belong to a commit whose markers are not written yet. Returns later
-     * logs.
+     * Waits for the commits in progress, and returns a checkpoint with the log ends after them. Without a commit pause,
+     * a saved group offset can belong to a transaction whose markers are not written yet. The earlier ends would omit
+     * that transaction's output.
      */
     private Checkpoint afterRunningCommits(Checkpoint checkpoint) {
         Set<String> committing = committingIds();
@@ -197,11 +252,12 @@ public final class BackupRun {
             Tasks.sleep(20);
         }
         Checkpoint later = Checkpoints.requireAvailable(checkpoints.take(Duration.ZERO));
-        if (!Lists.transform(later.getTopicsList(), Topic::getId)
-                .containsAll(Lists.transform(checkpoint.getTopicsList(), Topic::getId))) {
-            throw new StaleCheckpointException("a topic was deleted during the run");
-        }
-        return later;
+        // Omit a topic that was deleted and created again meanwhile, because the saved positions refer to the old one.
+        Map<String, Topic> earlier = Checkpoints.topicsOf(checkpoint);
+        List<Topic> same = later.getTopicsList().stream()
+                .filter(it -> earlier.getOrDefault(it.getName(), it).getId().equals(it.getId()))
+                .toList();
+        return later.toBuilder().clearTopics().addAllTopics(same).build();
     }
 
     private Set<String> committingIds() {
@@ -211,7 +267,10 @@ public final class BackupRun {
                 .collect(Collectors.toCollection(TreeSet::new));
     }
 
-    /** Returns the topics whose scheduled messages may have been delivered since the checkpoint. */
+    /**
+     * Writes the checkpoint's state to the sink. Returns the topics whose scheduled messages may have been delivered
+     * since the checkpoint.
+     */
     private Set<String> saveState(Checkpoint checkpoint, Consumer<StateEntry> sink) {
         for (StateItem item : checkpoint.getItemsList()) {
             if (!item.getDamage().isEmpty()) {
@@ -266,21 +325,70 @@ public final class BackupRun {
         for (Topic topic : checkpoint.getTopicsList().stream()
                 .sorted(Comparator.comparing(it -> !Checkpoints.isCompacted(it)))
                 .toList()) {
-            SavedTopic earlier = copiedById.get(topic.getId());
-            List<SavedLog> logs = (earlier == null ? copy(topic) : earlier).partitions();
-            if (logs.size() < topic.getPartitionsCount()) {
-                throw new StaleCheckpointException("topic " + topic.getName() + " was changed during the run");
+            if (!failedTopics.containsKey(topic.getName())) {
+                tryCopy(topic, () -> save(topic, copiedById.get(topic.getId())))
+                        .ifPresent(result -> saved.put(topic.getName(), result));
             }
-            SavedTopic result = withoutLogs(topic);
-            for (int number = 0; number < logs.size(); number++) {
-                result.partitions().add(withTail(logs.get(number), new Checkpoints.Partition(topic, number)));
-            }
-            saved.put(topic.getName(), result);
         }
         return List.copyOf(saved.values());
     }
 
-    /** The tail omits the transactions that are open in this checkpoint, so later runs cannot reuse it. */
+    /** Returns empty if the topic cannot be copied, or was deleted meanwhile. */
+    private Optional<SavedTopic> tryCopy(Topic topic, TopicCopy copy) throws IOException {
+        try {
+            SavedTopic saved = copy.run();
+            // A fetch identifies its topic by name. If the topic was recreated, the copy may have records of both.
+            if (exists(topic)) {
+                return Optional.of(saved);
+            }
+        } catch (UncheckedIOException e) {
+            throw e.getCause();
+        } catch (RuntimeException e) {
+            if (exists(topic)) {
+                if (e instanceof StaleCheckpointException || Tasks.isOutage(e)) {
+                    throw e;
+                }
+                // The next run can still reuse the finished chunks, because a chunk is recorded only when it is
+                // complete.
+                failedTopics.put(topic.getName(), Objects.requireNonNullElse(e.getMessage(), e.toString()));
+                return Optional.empty();
+            }
+        }
+        reusable.remove(UUID.fromString(topic.getUuid()));
+        return Optional.empty();
+    }
+
+    private boolean exists(Topic topic) {
+        return client.backups()
+                .currentTopic(topic.getName())
+                .filter(it -> it.uuid().toString().equals(topic.getUuid()))
+                .isPresent();
+    }
+
+    /** @param copied the copy from before the checkpoint, if there is one */
+    private SavedTopic save(Topic topic, @Nullable SavedTopic copied) throws IOException {
+        boolean isComplete = copied != null && copied.partitions().size() >= topic.getPartitionsCount();
+        if (copied != null && !isComplete) {
+            retryOrWarn("topic " + topic.getName() + " has gained partitions during the run", PARTIAL);
+        }
+        List<SavedLog> logs = (copied != null && isComplete ? copied : copy(topic)).partitions();
+        SavedTopic result = withoutLogs(topic);
+        for (int number = 0; number < logs.size(); number++) {
+            SavedLog log = logs.get(number);
+            try {
+                result.partitions().add(withTail(log, new Checkpoints.Partition(topic, number)));
+            } catch (StaleCheckpointException e) {
+                retryOrWarn(String.valueOf(e.getMessage()), "the newest records are missing, and " + PARTIAL);
+                result.partitions().add(log);
+            }
+        }
+        return result;
+    }
+
+    /**
+     * Adds the records between the end of the copy and the end in the checkpoint. They omit the transactions that are
+     * open in this checkpoint, so later runs cannot reuse them.
+     */
     private SavedLog withTail(SavedLog log, Checkpoints.Partition partition) throws IOException {
         long end = partition.log().getEnd();
         if (log.end() >= end) {
@@ -328,8 +436,8 @@ public final class BackupRun {
     }
 
     /**
-     * Copies up to the last stable offsets. After a switch between clusters, an earlier copy can have discarded
-     * records.
+     * Copies a topic up to its last stable offsets. It does not continue a copy from an earlier epoch, because a switch
+     * between clusters may have discarded records that are in that copy.
      */
     private SavedTopic copy(Topic description) throws IOException {
         SavedTopic topic = withoutLogs(description);
@@ -359,13 +467,6 @@ public final class BackupRun {
             }
             topic.partitions().add(copy.saved());
         }
-        // A fetch names its topic, so it would also read from a new topic with the same name.
-        refuseIf(
-                client.backups()
-                        .currentTopic(topic.name())
-                        .filter(it -> it.uuid().equals(topic.uuid()))
-                        .isEmpty(),
-                "topic " + topic.name() + " was deleted or recreated during the backup; run the backup again");
         return topic;
     }
 
@@ -378,7 +479,8 @@ public final class BackupRun {
                 new ArrayList<>(),
                 List.copyOf(topic.getInheritedMap().keySet()),
                 StandbyConversions.fromProto(topic.getGapsList()),
-                epoch);
+                epoch,
+                topic.getOwner());
     }
 
     private void saveManifest(boolean unfinished) throws IOException {

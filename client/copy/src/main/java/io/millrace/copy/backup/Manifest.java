@@ -1,12 +1,14 @@
 package io.millrace.copy.backup;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import com.google.common.collect.Maps;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionTypes;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -66,12 +68,13 @@ public record Manifest(
             @Nullable Map<String, String> defaults) {}
 
     /**
-     * A topic. The last three components are absent in the points of earlier versions.
+     * A topic. The last four components are absent in the points of earlier versions.
      *
      * @param settings its own and its inherited settings
      * @param inherited the names of the settings that it has from the cluster's defaults
      * @param gaps by partition number
      * @param epoch that of the cluster's role, which each switch between clusters raises
+     * @param owner empty if it has none
      */
     public record SavedTopic(
             String name,
@@ -81,10 +84,14 @@ public record Manifest(
             List<SavedLog> partitions,
             List<String> inherited,
             Map<Integer, OffsetGaps> gaps,
-            long epoch) {
+            long epoch,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) String owner) {
         public SavedTopic {
+            // Release 2.2.0 saved the whitespace around values.
+            settings = new TreeMap<>(Maps.transformValues(settings, String::strip));
             inherited = Objects.requireNonNullElse(inherited, List.of());
             gaps = Objects.requireNonNullElse(gaps, Map.of());
+            owner = Objects.requireNonNullElse(owner, "");
         }
 
         boolean isCompacted() {
@@ -110,7 +117,8 @@ public record Manifest(
     /**
      * The offsets from {@code start} up to {@code end} of a partition. The first chunk can also have earlier records.
      *
-     * @param currentAtMillis the time at which the copy last had all tombstones for its records
+     * @param currentAtMillis a time at which the copy lacked no tombstone for its keys. A later tombstone can expire
+     *     {@code delete.retention.ms} after this time at the earliest.
      */
     public record SavedLog(long start, long end, long currentAtMillis, List<Chunk> chunks) {
         SavedLog plus(SavedLog tail) {

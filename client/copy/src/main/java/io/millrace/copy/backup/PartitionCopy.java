@@ -29,7 +29,10 @@ final class PartitionCopy {
     private static final long CHUNK_BYTES = 64 << 20;
     private static final long CHUNK_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    /** A compacted log may grow by this many offsets during its copy, plus ten times the number to copy at first. */
+    /**
+     * The copy of a compacted log can extend its end (see {@link #onGap}), and might never finish if the log grows
+     * quickly. It therefore fails if it passes its planned end by this many offsets plus ten times its planned length.
+     */
     private static final long GROWTH_MIN = 1_000_000;
 
     /**
@@ -77,6 +80,8 @@ final class PartitionCopy {
                 || (!retained.isEmpty() && !matchesLog(retained.get(retained.size() - 1)))) {
             warn("is copied again, because its log differs from the earlier copy");
         } else if (earlier.end() == end || ageMillis(earlier.currentAtMillis()) < topic.tombstoneMillis() / 2) {
+            // No tombstone can have expired unseen: the log has not grown, or the earlier copy is recent enough. In any
+            // other case, the log is copied again in full.
             chunks.addAll(retained);
             position = earlier.end();
             currentAtMillis = earlier.currentAtMillis();
@@ -109,7 +114,9 @@ final class PartitionCopy {
         return !mayLackTombstones;
     }
 
-    /** Returns what is on disk. The result is not valid after {@link #copyChunk} has failed. */
+    /**
+     * Returns the part of the log that is stored so far. The result is not valid after {@link #copyChunk} has failed.
+     */
     SavedLog saved() {
         return new SavedLog(start, position, isDone() ? context.startedMillis() : currentAtMillis, List.copyOf(chunks));
     }
@@ -151,7 +158,11 @@ final class PartitionCopy {
         }
     }
 
-    /** A missing record may be a removed tombstone, or may have been replaced by a record after the planned end. */
+    /**
+     * Handles offsets that compaction has removed. A record after the planned end may have replaced the missing one, so
+     * the copy is extended to the last stable offset. The missing record may also be an expired tombstone, whose key is
+     * then still in the earlier chunks.
+     */
     private void onGap(long lastStable, boolean hasEarlierRecords) {
         end = Math.max(end, lastStable);
         if (position > endMax) {

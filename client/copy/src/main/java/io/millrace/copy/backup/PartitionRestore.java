@@ -3,16 +3,12 @@ package io.millrace.copy.backup;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
-import io.millrace.client.consumer.FetchOptions;
-import io.millrace.client.consumer.FetchedRecords;
-import io.millrace.client.consumer.IsolationLevel;
-import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.producer.PartitionImporter;
 import io.millrace.copy.CopyException;
-import io.millrace.copy.Tasks;
 import io.millrace.copy.backup.Manifest.Chunk;
 import io.millrace.copy.backup.Manifest.SavedLog;
 import io.millrace.copy.checkpoint.ChunkRecords;
+import io.millrace.copy.log.LogReader;
 import io.millrace.protocol.Sha256;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.Compression;
@@ -122,7 +118,10 @@ final class PartitionRestore {
         }
     }
 
-    /** Version 1.0.0 saved each malformed byte of a header key as U+FFFD, which can triple the size of a record. */
+    /**
+     * Imports the batch, and shortens the header keys of a record that is too large. Release 1.0.0 saved each malformed
+     * byte of a header key as U+FFFD, which can triple the size of a record.
+     */
     private void append(long nextOffset) {
         try {
             importer.append(position, batch, codecs, nextOffset);
@@ -148,7 +147,10 @@ final class PartitionRestore {
         }
     }
 
-    /** A client may have written to the partition since the last run. Its records would displace saved ones. */
+    /**
+     * Fails unless the partition's records are a prefix of the saved log. A client may have written to it since the
+     * last run, at offsets that belong to saved records.
+     */
     private void checkPrefix(BackupDirectory directory) throws IOException {
         MessageDigest saved = Sha256.newDigest();
         MessageDigest found = Sha256.newDigest();
@@ -159,10 +161,8 @@ final class PartitionRestore {
                 }
             });
         }
-        read(
-                client.reader(partition.topic(), partition.partition()),
-                position,
-                record -> found.update(content(ChunkRecords.encode(record))));
+        new LogReader(client)
+                .forEachRecord(partition, 0, position, record -> found.update(content(ChunkRecords.encode(record))));
         if (!MessageDigest.isEqual(saved.digest(), found.digest())) {
             throw new CopyException(partition + " differs from the backup; stop its producers, and delete the topic");
         }
@@ -175,15 +175,5 @@ final class PartitionRestore {
                 .clearHeaders()
                 .build()
                 .toByteArray();
-    }
-
-    /** Visits the records from the start of a partition, at least up to an offset. */
-    static void read(PartitionReader reader, long until, Consumer<StoredRecord> visitor) {
-        FetchOptions all = FetchOptions.DEFAULT.withIsolationLevel(IsolationLevel.READ_UNCOMMITTED);
-        for (long offset = Tasks.await(reader.offsets()).earliest(); offset < until; ) {
-            FetchedRecords fetched = Tasks.await(reader.fetch(offset, all));
-            fetched.records().forEach(visitor);
-            offset = fetched.nextOffset();
-        }
     }
 }

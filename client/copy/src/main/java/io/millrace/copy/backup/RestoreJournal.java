@@ -2,8 +2,10 @@ package io.millrace.copy.backup;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.producer.PartitionImporter;
+import io.millrace.copy.log.LogReader;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.Sha256;
+import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.HashMap;
 import java.util.HexFormat;
@@ -40,12 +42,14 @@ public final class RestoreJournal {
 
     void load() {
         end = writer.endOffset();
-        PartitionRestore.read(
-                client.reader(topic, 0),
-                end,
-                record -> results.put(
-                        Objects.requireNonNull(record.key()).toUtf8(),
-                        Objects.requireNonNull(record.value()).toUtf8()));
+        new LogReader(client)
+                .forEachRecord(
+                        new TopicPartition(topic, 0),
+                        0,
+                        end,
+                        record -> results.put(
+                                Objects.requireNonNull(record.key()).toUtf8(),
+                                Objects.requireNonNull(record.value()).toUtf8()));
     }
 
     Optional<String> result(String step) {

@@ -3,6 +3,7 @@ package io.millrace.copy.backup;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.RouteDescription;
+import io.millrace.client.admin.TopicChange;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
@@ -20,10 +21,12 @@ import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.protobuf.QuotaConversions;
 import io.millrace.protocol.protobuf.StandbyConversions;
+import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.v1.AclBinding;
 import io.millrace.protocol.v1.ScheduledState;
 import io.millrace.protocol.v1.StateEntry;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -57,6 +60,12 @@ public final class RestoreRun {
             "unlimited",
             "deduplication.window.ms",
             "off");
+
+    /**
+     * The settings whose saved values this cluster can refuse. {@code max.message.bytes} can be above this cluster's
+     * limit, even if all records are small. Release 2.2.0 accepted longer values of {@code message.format.version}.
+     */
+    private static final List<String> REFUSABLE_SETTINGS = List.of("max.message.bytes", "message.format.version");
 
     /** @param replicationFactor 0 for each topic's own, as far as the cluster has brokers */
     public record Options(
@@ -104,7 +113,8 @@ public final class RestoreRun {
 
     /** Fails if the restore would conflict with what the cluster has. Changes nothing. */
     public void check(List<SavedTopic> topics, StoredFile state) throws IOException {
-        // A broker that lags could still list a topic that the operator has deleted in order to restore it again.
+        // Read the current metadata. The operator may just have deleted a topic in order to restore it again, and a
+        // lagging broker would still list it.
         client.backups().currentTopics().forEach(topic -> existingTopics.put(topic.name(), topic));
         boolean resumes = existingTopics.containsKey(journal.topic());
         if (resumes) {
@@ -189,7 +199,8 @@ public final class RestoreRun {
                 attempt("topic " + topic.name(), () -> create(topic, replicas));
             }
         }
-        // After the topics exist, because some defaults become overrides of each new topic.
+        // Set the defaults after creating the topics, because the broker turns some defaults into overrides of each
+        // topic that is created later.
         if (!addedDefaults.isEmpty()) {
             admin.alterBrokerConfig(OptionalInt.empty(), addedDefaults, List.of());
         }
@@ -198,7 +209,8 @@ public final class RestoreRun {
                 attempt("topic " + topic.name(), () -> importTopic(topic));
             }
         }
-        // The state of a topic also waits for its dead-letter topic, because it would write there.
+        // Queues, routes and scheduled messages write to the dead-letter topic of their topic. If that could not be
+        // restored, their state is not restored either, because their writes would take the offsets of saved records.
         topics.stream()
                 .map(SavedTopic::name)
                 .filter(name -> hasFailed(name + ".dlq"))
@@ -220,7 +232,10 @@ public final class RestoreRun {
         admin.deleteTopic(journal.topic());
     }
 
-    /** Returns the saved defaults to set. They must not change the cluster's own defaults, or any other topic. */
+    /**
+     * Returns the saved defaults that the restore sets. It sets only those that this cluster lacks, and none if the
+     * restore is partial or the cluster has other topics, which they would affect.
+     */
     private Map<String, String> planDefaults(List<SavedTopic> topics, Manifest.RestorePoint point) {
         defaults.putAll(new CheckpointClient(client).readTopics().getDefaultsMap());
         Set<String> others = new HashSet<>(existingTopics.keySet());
@@ -258,9 +273,15 @@ public final class RestoreRun {
             saved.settings().remove("");
         }
         try {
-            var skipped = new SchemaImporter(client.schemas(), false).run(saved);
+            var skipped = new SchemaImporter(client.schemas(), false)
+                    .run(
+                            saved,
+                            (subject, e) -> failures.putIfAbsent("subject " + subject, String.valueOf(e.getMessage())));
             skipped.forEach(version -> warn(SchemaImporter.describeSkipped(version)));
-            listener.onResult("restored " + CopyListener.count(saved.schemas().size(), "schema"));
+            if (failures.isEmpty()) {
+                listener.onResult(
+                        "restored " + CopyListener.count(saved.schemas().size(), "schema"));
+            }
         } catch (CopyException | MillraceException e) {
             throw new CopyException("the restore stopped before the records: " + e.getMessage()
                     + ". Fix the cause, use a new cluster, or add --skip-schemas if the topics need no schemas");
@@ -270,9 +291,11 @@ public final class RestoreRun {
     private void attempt(String subject, Step step) {
         try {
             step.run();
-        } catch (IOException | CopyException | MillraceException e) {
-            failures.putIfAbsent(subject, e instanceof IOException ? e.toString() : String.valueOf(e.getMessage()));
-            journal.put("failed", subject); // This ends the run if the whole cluster is unavailable.
+        } catch (IOException | RuntimeException e) {
+            boolean isExpected = e instanceof CopyException || e instanceof MillraceException;
+            failures.putIfAbsent(subject, isExpected ? String.valueOf(e.getMessage()) : e.toString());
+            // If the whole cluster is unavailable, this write throws, so the run ends instead of failing at every step.
+            journal.put("failed", subject);
         }
     }
 
@@ -310,8 +333,11 @@ public final class RestoreRun {
 
     private void importOnce(StateEntry entry) {
         if (entry.hasShareGroup() && failures.containsKey(subject(entry))) {
-            return; // Its cursors would pass the messages that are missing.
+            // An earlier part of this group has failed. Restoring its cursors would skip the messages of that part.
+            return;
         }
+        // The step's name includes the UUID of each topic that the entry refers to. If the operator deletes one of them
+        // and restores it again, the entry is thus imported again too.
         String name = Stream.of(
                         entry.getOffsets().getOffsetsList().stream().map(it -> it.getTopic()),
                         entry.getShareGroup().getCursorsList().stream().map(it -> it.getTopic()),
@@ -340,7 +366,10 @@ public final class RestoreRun {
                 }));
     }
 
-    /** Fails if a consumer has joined first, because the broker then ignores the saved positions and messages. */
+    /**
+     * Imports the positions of a share group. If a consumer has already started on a topic, the broker ignores the
+     * saved positions and messages of that topic, and this method fails.
+     */
     private void importPositions(StateEntry entry) {
         String group = entry.getShareGroup().getGroup();
         Set<String> consumed = consumedTopics(group);
@@ -383,7 +412,10 @@ public final class RestoreRun {
                 && route.targetTopic().equals(entry.getRoute().getTargetTopic());
     }
 
-    /** These precede the records, which the cluster's own ALLOW rules would otherwise expose during the restore. */
+    /**
+     * Imports DENY rules and revocations. This runs before the records are restored, because the cluster's own ALLOW
+     * rules would otherwise expose those records during the restore.
+     */
     private void importDenyRules(StateEntry entry) {
         StateEntry.Builder denials = StateEntry.newBuilder();
         entry.getAcls().getAclsList().stream()
@@ -408,7 +440,7 @@ public final class RestoreRun {
             settings.put("min.insync.replicas", Integer.toString(replicas));
             warn("topic " + topic.name() + " gets min.insync.replicas=" + replicas);
         }
-        settings.remove("max.message.bytes");
+        settings.keySet().removeAll(REFUSABLE_SETTINGS);
         settings.keySet().removeIf(name -> name.startsWith("remote.") || name.contains("schema.validation"));
         var created = admin.createTopic(topic.name(), topic.partitions().size(), replicas, settings);
         existingTopics.put(topic.name(), created);
@@ -416,7 +448,10 @@ public final class RestoreRun {
         journal.put(step("create", topic.name()), "");
     }
 
-    /** Precedes the records, which may not fit on the disks. This cluster may have no object store. */
+    /**
+     * Turns tiering on before the import, because the records may not fit on the local disks. It only warns if that
+     * fails, because this cluster may have no object store.
+     */
     private void restoreTiering(SavedTopic topic) {
         Map<String, String> settings = overridesOf(topic);
         settings.keySet().removeIf(name -> !name.startsWith("remote.") || name.equals("remote.restore.source"));
@@ -448,6 +483,24 @@ public final class RestoreRun {
         journal.once(step("gaps", topic.name()), () -> importGaps(topic));
         long oldestOfAll = oldestMillis;
         journal.once(step("configure", topic.name()), () -> restoreSettings(topic, oldestOfAll));
+        if (!topic.owner().isEmpty()) {
+            journal.once(step("owner", topic.name()), () -> restoreOwner(topic));
+        }
+    }
+
+    /**
+     * Assigns the saved owner. This runs after the records are restored, so that the owner's storage quota cannot
+     * refuse them.
+     */
+    private void restoreOwner(SavedTopic topic) {
+        try {
+            admin.alterTopic(TopicChange.ofOwner(topic.name(), Principal.ofOwner(topic.owner())), Duration.ZERO);
+        } catch (MillraceException e) {
+            if (e.errorCode() != ErrorCode.INVALID_REQUEST && e.errorCode() != ErrorCode.NOT_AUTHORIZED) {
+                throw e;
+            }
+            warn("cannot assign topic " + topic.name() + " to its owner " + topic.owner() + ": " + e.getMessage());
+        }
     }
 
     private void alterOrWarn(String topic, Map<String, String> settings, String consequence) {
@@ -462,10 +515,10 @@ public final class RestoreRun {
     }
 
     private void restoreSettings(SavedTopic topic, long oldestMillis) {
-        // The saved limit can be higher than this cluster allows, even if all records are small.
-        Optional.ofNullable(topic.settings().get("max.message.bytes"))
-                .ifPresent(value -> alterOrWarn(
-                        topic.name(), Map.of("max.message.bytes", value), "gets the default max.message.bytes"));
+        for (String name : REFUSABLE_SETTINGS) {
+            Optional.ofNullable(topic.settings().get(name))
+                    .ifPresent(value -> alterOrWarn(topic.name(), Map.of(name, value), "gets the default " + name));
+        }
         // Validation starts after the import, because records can be older than the setting.
         topic.settings().forEach((name, value) -> {
             if (name.contains("schema.validation")) {

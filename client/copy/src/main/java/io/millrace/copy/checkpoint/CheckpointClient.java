@@ -30,7 +30,10 @@ import java.util.Set;
  * transfers only those that have changed. Thread-safe, except that one thread at a time may take checkpoints.
  */
 public final class CheckpointClient {
-    /** A coordinator that has not applied the latest metadata yet refuses at once, so a quick failure is repeated. */
+    /**
+     * How long a checkpoint with unavailable parts is retried. A coordinator refuses at once while its metadata lags,
+     * which usually ends within this time.
+     */
     private static final long RETRY_MILLIS = 1_000;
 
     private final BackupAdmin backups;
@@ -40,14 +43,31 @@ public final class CheckpointClient {
         this.backups = client.backups();
     }
 
-    /** Takes a checkpoint, which is incomplete if it lists anything as unavailable. A zero pause omits the pause. */
+    /**
+     * Takes a checkpoint. The parts that the broker could not read are listed in it as unavailable.
+     *
+     * @param commitPauseMax how long commits may be paused. With zero they are not paused, and the checkpoint can have
+     *     parts of transactions.
+     */
     public Checkpoint take(Duration commitPauseMax) {
-        return take(TakeCheckpointRequest.newBuilder().setPauseMillis((int) commitPauseMax.toMillis()));
+        return take(commitPauseMax, "");
+    }
+
+    /** @param linksSince the commit version of an earlier checkpoint, to get the links of the later transactions */
+    public Checkpoint take(Duration commitPauseMax, String linksSince) {
+        return take(TakeCheckpointRequest.newBuilder()
+                .setPauseMillis((int) commitPauseMax.toMillis())
+                .setLinksSince(linksSince));
     }
 
     /** Returns a checkpoint without the offsets of the logs. */
     public Checkpoint readState() {
         return take(TakeCheckpointRequest.newBuilder().setOmitLogs(true));
+    }
+
+    /** Returns the topics with the offsets of their logs, and no items. It does not pause commits. */
+    public Checkpoint readLogs() {
+        return call(TakeCheckpointRequest.newBuilder().setOmitItems(true));
     }
 
     /** Returns only the topics and the defaults. */
@@ -71,12 +91,16 @@ public final class CheckpointClient {
         }
     }
 
-    /** Moves the ends of some topics and of their dead-letter topics to the present. The transactions stay the same. */
+    /**
+     * Returns the checkpoint with the current end offsets for these topics and their dead-letter topics. A scheduled
+     * message can be delivered after the checkpoint, but before the caller has read its content. The copy then gets
+     * that message only if it includes the delivered record. Transactions that committed since stay excluded.
+     */
     public Checkpoint withLaterEnds(Checkpoint checkpoint, Set<String> topics) {
         if (topics.isEmpty()) {
             return checkpoint;
         }
-        Checkpoint later = call(TakeCheckpointRequest.newBuilder().setOmitItems(true));
+        Checkpoint later = readLogs();
         Checkpoint.Builder result = checkpoint.toBuilder().addAllUnavailable(later.getUnavailableList());
         Map<String, Topic.Builder> byId = Maps.uniqueIndex(result.getTopicsBuilderList(), Topic.Builder::getId);
         for (Topic current : later.getTopicsList()) {
@@ -85,12 +109,14 @@ public final class CheckpointClient {
                             .filter(topics::contains)
                             .isPresent()) {
                 Topic.Builder topic = byId.get(current.getId());
-                if (topic == null) {
+                // A new dead-letter topic may have some of the messages, but the checkpoint lacks it. A topic that has
+                // replaced a deleted one has none of them, and is ignored.
+                if (topic == null && !Checkpoints.topicsOf(checkpoint).containsKey(current.getName())) {
                     result.addUnavailable("topic " + current.getName() + " was created during the checkpoint");
                 }
                 for (int i = 0; topic != null && i < topic.getPartitionsCount(); i++) {
-                    topic.getPartitionsBuilder(i)
-                            .setEnd(current.getPartitions(i).getEnd());
+                    Checkpoint.Log.Builder log = topic.getPartitionsBuilder(i);
+                    log.setEnd(Math.max(log.getEnd(), current.getPartitions(i).getEnd())); // -1 if it is unavailable
                 }
             }
         }

@@ -68,11 +68,14 @@ public final class Checkpoints {
     public static Map<String, String> effectiveSettings(Topic topic) {
         Map<String, String> all = new TreeMap<>(topic.getInheritedMap());
         all.putAll(topic.getSettingsMap());
+        all.replaceAll((name, value) -> value.strip());
         return all;
     }
 
+    /** Returns an own or inherited setting. Brokers of release 2.2.0 return the whitespace that a user has written. */
     public static String setting(Topic topic, String name, String otherwise) {
-        return topic.getSettingsOrDefault(name, topic.getInheritedOrDefault(name, otherwise));
+        return topic.getSettingsOrDefault(name, topic.getInheritedOrDefault(name, otherwise))
+                .strip();
     }
 
     public static boolean isCompacted(Topic topic) {

@@ -11,7 +11,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 
-/** The conversions between records and their form in a chunk. */
+/** The conversions between records and the protobuf form in which a backup's chunk files store them. */
 public final class ChunkRecords {
     /** The field with the id of the batch's codec. {@code Record} reserves it, and version 1.0.0 did not write it. */
     private static final int CODEC_FIELD = 15;

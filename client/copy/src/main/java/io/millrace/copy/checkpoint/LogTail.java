@@ -64,7 +64,10 @@ public record LogTail(TopicPartition partition, Log log, LongFunction<Bytes> fet
         }
     }
 
-    /** Visits each batch with the first offset that its transaction has in the tail. */
+    /**
+     * Visits each batch with a number that identifies its transaction, which is that transaction's first offset in the
+     * tail, or with {@link #NO_TRANSACTION}.
+     */
     private void scan(long from, ObjLongConsumer<RecordBatch> visitor) {
         Map<Long, Long> openByProducer = new HashMap<>();
         for (long position = from; position < log.getEnd(); ) {

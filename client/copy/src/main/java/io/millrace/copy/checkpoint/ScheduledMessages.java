@@ -1,6 +1,8 @@
 package io.millrace.copy.checkpoint;
 
 import com.google.common.collect.Lists;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.protocol.v1.StateEntry;
 import io.millrace.protocol.v1.StateItem;
@@ -12,7 +14,11 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The unfinished delayed and half messages of a checkpoint. It has only their ids, in bit sets with two bits for each.
+ * The unfinished delayed and half messages of a checkpoint. A checkpoint has only their ids, in pages of bits. Each id
+ * has two bits, of which one is set, depending on whether the message still waits for its producer's decision.
+ *
+ * <p>A <em>request</em> is a {@code StateItem} that lists up to {@value #IDS_PER_REQUEST} ids of one page. Pass it to
+ * {@link #read} to get these messages, or to {@link CheckpointClient#write} to remove them from a standby.
  */
 public final class ScheduledMessages {
     private static final int IDS_PER_REQUEST = 500;
@@ -55,7 +61,7 @@ public final class ScheduledMessages {
         int count = 0;
         for (List<Long> ids = request.getIdsList(); !ids.isEmpty(); ) {
             StateEntry entry =
-                    source.read(Checkpoints.keyOf(request).addAllIds(ids)).getEntries(0);
+                    readUnlessDeleted(source, Checkpoints.keyOf(request).addAllIds(ids));
             var found = entry.getScheduled().getMessagesList();
             if (found.isEmpty()) {
                 break;
@@ -68,6 +74,21 @@ public final class ScheduledMessages {
         return count == request.getIdsCount();
     }
 
+    /**
+     * Reads an item, and tolerates that its topic was deleted. The deletion has finished the scheduled messages of that
+     * topic.
+     */
+    private static StateEntry readUnlessDeleted(CheckpointClient source, StateItem.Builder request) {
+        try {
+            return source.read(request).getEntries(0);
+        } catch (MillraceException e) {
+            if (e.errorCode() != ErrorCode.UNKNOWN_TOPIC) {
+                throw e;
+            }
+            return StateEntry.getDefaultInstance();
+        }
+    }
+
     public static String topicOf(StateItem request) {
         return request.getName().substring(0, request.getName().indexOf(':'));
     }
@@ -76,7 +97,8 @@ public final class ScheduledMessages {
         return page == null ? new BitSet() : BitSet.valueOf(page.getEncoded(0).asReadOnlyByteBuffer());
     }
 
-    private static long numberOf(String id) {
+    /** Returns the number in an id, which has the form {@code TOPIC:NUMBER}. */
+    public static long numberOf(String id) {
         return Long.parseLong(id.substring(id.indexOf(':') + 1));
     }
 }

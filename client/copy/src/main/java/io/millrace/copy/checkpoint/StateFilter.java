@@ -11,7 +11,8 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * The rules that fit saved state to the restored logs. No position is beyond the end of its log.
+ * The filter that adapts saved state to the logs of the target, in a restore, a standby or a mirror. It omits the state
+ * of topics that the target does not get, and lowers each position that is beyond the end of its log.
  *
  * @param ends the end offset of each restored partition
  * @param allTopics whether the whole cluster is restored

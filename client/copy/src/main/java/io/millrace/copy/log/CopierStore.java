@@ -34,7 +34,9 @@ public final class CopierStore {
     /** The value that marks a user, a revocation or a group as a copy, as opposed to one of the target's own. */
     public static final String COPIED = "copied";
 
-    /** The segments are small, because a failover reads all that is not compacted yet. */
+    /**
+     * The topic's settings. A failover must read the whole topic, so its segments are small and are compacted early.
+     */
     private static final Map<String, String> SETTINGS = Map.of(
             "cleanup.policy",
             "compact",
@@ -98,8 +100,9 @@ public final class CopierStore {
     }
 
     /**
-     * Stores the entries that differ, in their order. If another write has come first, it reads that, and asks for the
-     * changes again. It imports its records, because a standby refuses producers.
+     * Stores the entries that differ from the current ones, in their order. An empty value deletes its entry. If
+     * another process has written first, this method reads those writes, and calls {@code changes} again. It writes
+     * with an import, because a standby refuses producers.
      */
     public synchronized void update(Supplier<Map<String, String>> changes) {
         while (true) {

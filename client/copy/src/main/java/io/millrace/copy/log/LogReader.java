@@ -22,7 +22,10 @@ import java.util.function.Consumer;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
 
-/** A reader of offset ranges in a Millrace. No quota applies to a super user. Thread-safe. */
+/**
+ * A reader of offset ranges in a Millrace. For a super user, it reads through the backup API, to which no quota
+ * applies. Thread-safe.
+ */
 public final class LogReader {
     private static final FetchOptions FETCH =
             FetchOptions.DEFAULT.withWaitMax(Duration.ZERO).withLinearizable(true);
@@ -56,8 +59,8 @@ public final class LogReader {
     }
 
     /**
-     * Visits the batches that overlap a range, including markers. The first one lacks its earlier records. Needs a
-     * super user.
+     * Visits the batches that overlap a range, including markers. The records below {@code from} are removed from the
+     * first batch. The client must be a super user.
      */
     public void forEachBatch(
             TopicPartition partition, long from, long until, IsolationLevel isolation, Consumer<RecordBatch> visitor) {

@@ -13,6 +13,7 @@ import io.millrace.copy.checkpoint.Checkpoints.Partition;
 import io.millrace.copy.log.RecordSource.Chunk;
 import io.millrace.copy.log.RecordSource.MissingOffsetException;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.standby.CopierReport.PartitionLag;
 import io.millrace.protocol.v1.Checkpoint.Log;
@@ -41,8 +42,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The continuous copy of records. Its only progress is the end of each copy, and each append is conditional on that
- * offset, so it can be killed at any time.
+ * The engine that continuously copies records at their original offsets. It stores no progress of its own: it continues
+ * at the end offset of each copy, and an append succeeds only at that offset. Its process can therefore be killed at
+ * any time.
  *
  * <p>Each partition is copied on its own by a pool of threads, so the failure of one never stops another. A partition
  * that is idle or has failed waits for the next {@link #update}. One thread may call the methods.
@@ -51,12 +53,12 @@ public final class RecordCopier implements AutoCloseable {
     private static final int THREADS = 128;
     private static final int RETRY_THREADS = 16;
 
-    /** The bytes in flight. The active partitions share them equally. */
+    /** The limit for the bytes that all reads hold at a time. The active partitions share it equally. */
     private static final int MEMORY_BYTES = 64 << 20;
 
     private static final int READ_BYTES_MAX = 8 << 20;
 
-    /** How long a partition without new records keeps waiting for some, if no other needs its thread. */
+    /** How long a copy keeps polling after its last record, as long as there are enough threads for all active copies. */
     private static final long IDLE_MILLIS = 5_000;
 
     /**
@@ -66,11 +68,24 @@ public final class RecordCopier implements AutoCloseable {
         /** Prepares the copy of a partition, and returns its offsets. */
         LogBounds open(Partition partition);
 
+        /** Returns whether an empty copy takes the source's log start offset as soon as it skips deleted records. */
+        default boolean trimsEmptyCopies() {
+            return true;
+        }
+
         /** Called before the copy skips offsets that the source has deleted. */
         void onDeleted(Partition partition, long from, long until);
 
         /** Called before the copy gets a range from which compaction may have removed records. */
-        void onCompacted(Partition partition);
+        void onCompacted(Partition partition, long from, long until);
+
+        /**
+         * Returns batches that were read from the source earlier, and that overlap a range. The copy gets them even if
+         * the source has removed them since. Called after {@link #onDeleted} and {@link #onCompacted}.
+         */
+        default List<RecordBatch> savedBatches(Partition partition, long from, long until) {
+            return List.of();
+        }
 
         /**
          * Called if the copy has a record that the source lacks. A standby also stores the difference. Returns what the
@@ -86,7 +101,7 @@ public final class RecordCopier implements AutoCloseable {
     private final Duration timeout;
     private final ThreadPoolExecutor workers = Tasks.newPool(THREADS);
 
-    /** A failing partition can hold its thread until a timeout, so its retries must not take those of the others. */
+    /** A failing partition can block a thread until a timeout. Retries have their own pool, so they delay no other copy. */
     private final ThreadPoolExecutor retries = Tasks.newPool(RETRY_THREADS);
 
     private final Semaphore memory = new Semaphore(MEMORY_BYTES, true);
@@ -151,14 +166,21 @@ public final class RecordCopier implements AutoCloseable {
 
     /** Returns the latest failure of each partition that is not being copied, by its description. */
     public Map<String, RuntimeException> failures() {
+        return failuresOf(copies.values());
+    }
+
+    private static Map<String, RuntimeException> failuresOf(Collection<Copy> copies) {
         Map<String, RuntimeException> failures = new LinkedHashMap<>();
-        copies.forEach((name, copy) -> Optional.ofNullable(copy.failure)
+        copies.forEach(copy -> Optional.ofNullable(copy.failure)
                 .ifPresent(e -> failures.put(
-                        "cannot copy " + name + " from offset " + copy.position + ": " + e.getMessage(), e)));
+                        "cannot copy " + copy.name + " from offset " + copy.position + ": " + e.getMessage(), e)));
         return failures;
     }
 
-    /** Waits until each copy has reached an offset or has failed. Throws if one has failed, or if none advances. */
+    /**
+     * Waits until each copy has reached an offset. Throws if all copies that are still behind have failed, or if no copy
+     * advances within the timeout. The failure of a copy that has already reached its offset is ignored.
+     */
     public void awaitCopied(Collection<Topic> topics, ToLongFunction<Log> offset) {
         progressMillis = Tasks.nowMillis();
         List<Partition> behind = new ArrayList<>(Checkpoints.partitionsOf(topics));
@@ -167,7 +189,11 @@ public final class RecordCopier implements AutoCloseable {
             if (behind.isEmpty()) {
                 return;
             }
-            Set<String> failed = failures().keySet();
+            Set<String> failed = failuresOf(behind.stream()
+                            .map(it -> copies.get(it.name()))
+                            .filter(Objects::nonNull)
+                            .toList())
+                    .keySet();
             refuseIf(
                     failed.size() >= behind.size() || Tasks.nowMillis() - progressMillis > timeout.toMillis(),
                     !failed.isEmpty()
@@ -208,7 +234,9 @@ public final class RecordCopier implements AutoCloseable {
         }
     }
 
-    /** Deletes the records of a copy that are below the start of the given log. */
+    /**
+     * Deletes the records of each copy that are below the log start offset that its partition has in {@code topics}.
+     */
     public void trim(Collection<Topic> topics) {
         Map<Copy, Long> starts = new HashMap<>();
         for (Partition partition : Checkpoints.partitionsOf(topics)) {
@@ -302,24 +330,37 @@ public final class RecordCopier implements AutoCloseable {
                 Chunk chunk = source.read(partition, position, bytes);
                 if (chunk.nextOffset() > position) {
                     if (isVerified && Checkpoints.isUnflushed(partition.topic())) {
-                        compareLastRecord(); // After a power failure, the source may have given that offset to another
-                        // record.
+                        // A power failure can remove the last copied record from the source, which then reuses its
+                        // offset.
+                        compareLastRecord();
                     }
                     if (chunk.mayBeCompacted()) {
-                        rules.onCompacted(partition);
+                        rules.onCompacted(partition, position, chunk.nextOffset());
                     }
-                    append(chunk.append(), chunk.nextOffset());
+                    List<RecordBatch> saved = rules.savedBatches(partition, position, chunk.nextOffset());
+                    append(importer -> chunk.append().accept(importer, saved), chunk.nextOffset());
                 }
             } finally {
                 memory.release(reserved);
             }
         }
 
+        /** Extends the copy with a gap, because the source has deleted its records below this offset. */
         private void skipTo(long offset) {
-            boolean isEmpty = start == position;
+            boolean movesStart = start == position && rules.trimsEmptyCopies();
             rules.onDeleted(partition, position, offset);
+            List<RecordBatch> saved = rules.savedBatches(partition, position, offset);
+            if (!saved.isEmpty()) {
+                // The source's new start can be inside the last batch.
+                long next = Math.max(offset, saved.get(saved.size() - 1).nextOffset());
+                append(
+                        importer -> importer.appendBatches(
+                                position, saved.stream().map(RecordBatch::bytes).toList(), next),
+                        next);
+                return;
+            }
             append(importer -> importer.append(position, List.of(), offset), offset);
-            if (isEmpty && Checkpoints.allowsDeletion(partition.topic())) {
+            if (movesStart && Checkpoints.allowsDeletion(partition.topic())) {
                 deleteBefore(offset);
             }
         }
@@ -342,7 +383,9 @@ public final class RecordCopier implements AutoCloseable {
         }
 
         /**
-         * The last record of an idle tiered topic is only in an object store, whose outage must not prevent a switch.
+         * Throws if the last record of the copy differs from the source. Tiered topics are skipped unless a power
+         * failure can lose their records. Their last record may be only in an object store, and an outage of that store
+         * must not prevent a switch.
          */
         private void compareLastRecord() {
             Topic topic = partition.topic();

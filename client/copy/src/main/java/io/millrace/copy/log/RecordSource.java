@@ -5,8 +5,11 @@ import io.millrace.copy.CopyException;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.Checkpoints.Partition;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.StoredRecord;
 import java.time.Duration;
+import java.util.List;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.apache.kafka.common.errors.TimeoutException;
 
@@ -18,15 +21,19 @@ public interface RecordSource {
      * @param records decoded only on demand. The first ones can be below the requested offset.
      * @param nextOffset the requested offset if there was nothing to read
      * @param mayBeCompacted whether compaction may have removed records of this range
-     * @param append writes the range to a copy that ends at the requested offset
+     * @param append writes the range to a copy that ends at the requested offset. Its second argument has the range's
+     *     {@linkplain RecordCopier.Rules#savedBatches saved batches}, which exist only for a Millrace source.
      */
     record Chunk(
             Iterable<StoredRecord> records,
             long nextOffset,
             boolean mayBeCompacted,
-            Consumer<PartitionImporter> append) {}
+            BiConsumer<PartitionImporter, List<RecordBatch>> append) {}
 
-    /** The source no longer has an offset. It was deleted if it is below {@code start}, and lost otherwise. */
+    /**
+     * The source does not have the requested offset. If that offset is below {@code start}, the source's log start
+     * offset, it was deleted. Otherwise the source has lost the end of its log.
+     */
     final class MissingOffsetException extends CopyException {
         public final long start;
 

@@ -6,11 +6,14 @@ import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
+import io.millrace.client.admin.TopicChange;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.copy.Tasks;
+import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.v1.Checkpoint.Topic;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,12 +26,15 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
 /**
- * The creation and the settings of copied topics. Each copy has an {@link Origin}, so that no tool appends to a topic
- * with other content. Not thread-safe.
+ * The class that creates, configures and deletes the copies of topics. It stores an {@link Origin} for each copy, so
+ * that no tool appends to a topic with other content. Not thread-safe.
  */
 public final class TopicCopier {
     /** The time after which refused settings are tried again. */
     private static final long RETRY_MILLIS = 30_000;
+
+    /** The owner of a topic changes independently of its settings, so each has its own key. */
+    private record ChangeKey(String subject, boolean isOwner) {}
 
     private final MillraceClient client;
     private final Admin admin;
@@ -39,7 +45,13 @@ public final class TopicCopier {
     private final Map<String, TopicDescription> existing = new HashMap<>();
     private final Map<List<?>, Long> refusedAtMillis = new HashMap<>();
 
-    /** @param cluster names the source in the origins */
+    /**
+     * The change that was last sent for each topic, and for the cluster's defaults. If the same change is needed again
+     * in the next round, it has had no effect. It is then retried only after {@link #RETRY_MILLIS}, like a refused one.
+     */
+    private final Map<ChangeKey, List<?>> latestChanges = new HashMap<>();
+
+    /** @param cluster the value of {@link Origin#cluster} for the copies */
     public TopicCopier(
             MillraceClient client, CopierStore store, String cluster, int replicationFactor, Consumer<String> warn) {
         this.client = client;
@@ -50,7 +62,10 @@ public final class TopicCopier {
         this.warn = warn;
     }
 
-    /** The lookup is linearizable, because a deleted copy's origin must not apply to a new topic of the same name. */
+    /**
+     * Reads the target's topics and its copier store again. The read is linearizable. With stale metadata, a new topic
+     * would appear under the UUID of a deleted copy with the same name, and would be taken for that copy.
+     */
     public void reload() {
         List<TopicDescription> current = client.backups().currentTopics();
         existing.clear();
@@ -115,31 +130,55 @@ public final class TopicCopier {
         admin.deleteTopic(topic);
         store.put(List.of(uuidOf(topic)), "");
         existing.remove(topic);
+        latestChanges.keySet().removeIf(key -> key.subject().equals("'" + topic + "'"));
     }
 
     /** Changes the overrides of a topic, and warns of those that the target refuses. */
     public void copySettings(String topic, Map<String, String> wanted, Map<String, String> current) {
-        reconcile("'" + topic + "'", wanted, current, (changed, reset) -> admin.alterTopic(topic, changed, reset));
+        reconcile(
+                new ChangeKey("'" + topic + "'", false),
+                wanted,
+                current,
+                (changed, reset) -> admin.alterTopic(topic, changed, reset));
+    }
+
+    /** Gives a copy the owner of its source, and warns if the target refuses that. An owner cannot be removed. */
+    public void copyOwner(String topic, String wanted, String current) {
+        if (!wanted.isEmpty()) {
+            TopicChange change = TopicChange.ofOwner(topic, Principal.ofOwner(wanted));
+            reconcile(
+                    new ChangeKey("'" + topic + "'", true),
+                    Map.of("owner", wanted),
+                    Map.of("owner", current),
+                    (changed, reset) -> admin.alterTopic(change, Duration.ZERO));
+        }
     }
 
     /** Like {@link #copySettings}, for the cluster's defaults. */
     public void copyDefaults(Map<String, String> wanted, Map<String, String> current) {
         reconcile(
-                "the cluster",
+                new ChangeKey("the cluster", false),
                 wanted,
                 current,
                 (changed, reset) -> admin.alterBrokerConfig(OptionalInt.empty(), changed, reset));
     }
 
     private void reconcile(
-            String subject,
+            ChangeKey key,
             Map<String, String> wanted,
             Map<String, String> current,
             BiConsumer<Map<String, String>, List<String>> alter) {
-        List<?> change = List.of(subject, wanted, current);
+        List<?> change = List.of(key, wanted, current);
         refusedAtMillis.values().removeIf(millis -> Tasks.nowMillis() - millis > RETRY_MILLIS);
-        if (wanted.equals(current) || refusedAtMillis.containsKey(change)) {
+        if (wanted.equals(current)) {
+            latestChanges.remove(key);
             return;
+        } else if (refusedAtMillis.containsKey(change)) {
+            return;
+        } else if (change.equals(latestChanges.remove(key))) {
+            // The target has accepted this change, but the values still differ. It stores each value in a canonical
+            // form, and Kafka and release 2.2.0 can spell the same value differently.
+            refusedAtMillis.put(change, Tasks.nowMillis());
         }
         List<String> removed = current.keySet().stream()
                 .filter(name -> !wanted.containsKey(name))
@@ -150,12 +189,13 @@ public final class TopicCopier {
                     refusalOf(() -> alter.accept(
                                     Maps.filterKeys(wanted, name::equals),
                                     removed.contains(name) ? List.of(name) : List.of()))
-                            .ifPresent(problem ->
-                                    warn.accept("setting " + name + " of " + subject + " is not copied: " + problem));
+                            .ifPresent(problem -> warn.accept(
+                                    "setting " + name + " of " + key.subject() + " is not copied: " + problem));
                 }
             }
             refusedAtMillis.put(change, Tasks.nowMillis());
         }
+        latestChanges.put(key, change);
     }
 
     private static Optional<String> refusalOf(Runnable change) {

@@ -118,7 +118,10 @@ final class AclTranslator {
                 Acl.PatternType.LITERAL);
     }
 
-    /** Ignores hosts and operations. A principal of another type, such as a group, may include any user. */
+    /**
+     * Returns whether a DENY rule that cannot be copied may apply to the same requests as an ALLOW rule. In doubt it
+     * returns true: it ignores hosts and operations, and assumes that a group includes every user.
+     */
     private static boolean mayRestrict(AclBinding denial, Acl rule) {
         String principal = denial.entry().principal();
         String name = denial.pattern().name();

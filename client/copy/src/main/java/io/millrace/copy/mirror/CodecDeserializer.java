@@ -55,7 +55,10 @@ final class CodecDeserializer implements Deserializer<CodecDeserializer.Decoded>
         }
     }
 
-    /** Kafka's consumer would follow its topics into another cluster that has taken the addresses of the first. */
+    /**
+     * Fails if the consumer has seen more than one cluster id. If another cluster takes the source's addresses, Kafka's
+     * consumer continues to read topics with the same names from it.
+     */
     void checkCluster() {
         if (clusterIds.size() > 1) {
             throw new CopyException("the source's addresses have led to different clusters: " + clusterIds);

@@ -50,7 +50,8 @@ final class GroupOffsetCopier {
 
     private void commit(String group, Map<TopicPartition, OffsetAndMetadata> offsets) {
         try (Consumer consumer = newConsumer(group)) {
-            // A commit moves an offset backwards only after a seek.
+            // The native consumer commits an offset below the current one only after a seek, so seek in those
+            // partitions.
             var rewound = consumer.committed(offsets.keySet()).entrySet().stream()
                     .filter(current -> current.getValue().offset()
                             > Objects.requireNonNull(offsets.get(current.getKey()))

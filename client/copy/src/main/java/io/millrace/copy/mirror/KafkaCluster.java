@@ -49,7 +49,10 @@ import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
  * atomic. Not thread-safe, except for {@link #records}.
  */
 public final class KafkaCluster implements AutoCloseable {
-    /** These are copied even if they have Kafka's default, because Millrace's default may delete other records. */
+    /**
+     * The settings that are copied even if they have Kafka's default, because Millrace's default could delete records
+     * that Kafka keeps.
+     */
     public static final Set<String> RETENTION_SETTINGS = Set.of("cleanup.policy", "retention.ms", "retention.bytes");
 
     private final SourceOptions options;
@@ -111,7 +114,10 @@ public final class KafkaCluster implements AutoCloseable {
         return levels == null || levels.minVersion() < 2;
     }
 
-    /** Reads the groups before the ends of the logs, so that the logs have the output of the groups. */
+    /**
+     * Takes a checkpoint. It reads the groups before the ends of the logs, so that the logs include the output of all
+     * work that the groups have committed.
+     */
     public Checkpoint takeCheckpoint() {
         long startedMillis = Tasks.nowMillis();
         KafkaGroups groups = new KafkaGroups(admin, options.groups().asMatchPredicate(), warn);
@@ -132,7 +138,8 @@ public final class KafkaCluster implements AutoCloseable {
         });
         previousTopics = topics;
         reader.retain(topics.keySet());
-        // Read last. An empty cluster that has taken the source's address must not cause the deletion of all copies.
+        // Read the cluster id last. If an empty cluster has taken the source's address during this call, the caller
+        // then sees another id, and does not conclude that all topics were deleted.
         return checkpoint
                 .addAllItems(groups.items(topics))
                 .setClusterId(Tasks.await(admin.describeCluster().clusterId()))
@@ -220,7 +227,8 @@ public final class KafkaCluster implements AutoCloseable {
     }
 
     /**
-     * Copies the schemas of the checkpoint's records, if there is a registry. Only the last copy must not be skipped.
+     * Copies the schemas of the checkpoint's records, if there is a registry. Unless {@code isLast} is set, it skips
+     * the copy if the previous one is recent or the registry is unreachable.
      */
     public void copySchemas(Checkpoint checkpoint, boolean isLast) {
         schemas.ifPresent(it -> it.copy(Checkpoints.endsOf(checkpoint.getTopicsList()), isLast, warn));
@@ -231,8 +239,8 @@ public final class KafkaCluster implements AutoCloseable {
     }
 
     /**
-     * Copies the ACLs if the options ask for that. A refusal is an error, because no rules would remove the copied
-     * ones.
+     * Copies the ACLs if the options ask for that. It fails if the source does not list them. Treating that as an empty
+     * list would delete the rules that were copied earlier.
      */
     public void copyAcls(CopierStore store, String origin, Set<String> topics, boolean isWritable) {
         if (!options.acls()) {

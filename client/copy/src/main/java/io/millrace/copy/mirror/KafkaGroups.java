@@ -131,8 +131,8 @@ final class KafkaGroups {
     }
 
     /**
-     * Adds the settings. Returns false if the source has none, as before Kafka 4.0, which logs each such request as an
-     * error.
+     * Adds the settings of the groups. Returns false if the source does not support them, as before Kafka 4.0. The
+     * caller should then not ask again, because such a Kafka logs each request as an error.
      */
     boolean readSettings() {
         boolean isMillrace =
@@ -183,17 +183,18 @@ final class KafkaGroups {
             if (entry.source() != ConfigEntry.ConfigSource.DYNAMIC_GROUP_CONFIG || entry.value() == null) {
                 continue;
             }
+            String value = entry.value().trim(); // Kafka accepts whitespace around a value.
             if (name.equals(SESSION)) {
-                timeouts.setSessionMillis(Long.parseLong(entry.value()));
+                timeouts.setSessionMillis(Long.parseLong(value));
             } else if (name.equals(HEARTBEAT)) {
-                timeouts.setHeartbeatMillis(Long.parseLong(entry.value()));
+                timeouts.setHeartbeatMillis(Long.parseLong(value));
             } else if (name.equals(DELIVERY_LIMIT)) {
-                shareGroup(group).putSettings("max.retries", Long.toString(Long.parseLong(entry.value()) - 1));
+                shareGroup(group).putSettings("max.retries", Long.toString(Long.parseLong(value) - 1));
             } else if (SHARE_SETTINGS.containsKey(name)) {
-                shareGroup(group).putSettings(SHARE_SETTINGS.get(name), entry.value());
+                shareGroup(group).putSettings(SHARE_SETTINGS.get(name), value);
             } else if (isMillrace) {
                 // Millrace shows the settings that Kafka lacks under their own names.
-                shareGroup(group).putSettings(name, entry.value());
+                shareGroup(group).putSettings(name, value);
             } else {
                 warn.accept("setting " + name + " of group '" + group + "' is not copied");
             }
@@ -207,8 +208,9 @@ final class KafkaGroups {
     }
 
     /**
-     * Infers a Millrace group's setting {@code defaults}, which Kafka's protocol does not show. If the group overrides
-     * all of {@link #KAFKA_DEFAULTS}, the result is false, because Millrace's defaults discard no dead letters.
+     * Infers a Millrace group's setting {@code defaults}, which Kafka's protocol does not show, from the values that
+     * the group does not override. If it overrides all of {@link #KAFKA_DEFAULTS}, the setting is unknown. False is
+     * then the safe result, because Millrace's defaults discard no dead letters.
      */
     private static boolean hasKafkaDefaults(Config config) {
         return config.entries().stream()

@@ -57,7 +57,9 @@ final class KafkaReader implements RecordSource, AutoCloseable {
 
     /** A read in progress. */
     private static final class Read {
+        /** Completes with false if the consumer reports that the offset is out of range. */
         final CompletableFuture<Boolean> done = new CompletableFuture<>();
+
         final List<StoredRecord> records = new ArrayList<>();
         final List<Compression> codecs = new ArrayList<>();
         final long deadlineMillis = Tasks.nowMillis() + WAIT_MILLIS;
@@ -118,7 +120,8 @@ final class KafkaReader implements RecordSource, AutoCloseable {
         if (truncated.remove(partition) && offset > 0) {
             throw new MissingOffsetException(source.name(), offset, 0);
         }
-        // Routes and filters skip a record with an unknown schema, so the chunk ends before it.
+        // End the chunk before the first record whose schema is not copied yet. A route or a filter in the target would
+        // skip that record for good.
         int count = (int) read.records.stream()
                 .takeWhile(record -> schemas.filter(it -> it.lacksSchemaOf(source.name(), record))
                         .isEmpty())
@@ -132,10 +135,10 @@ final class KafkaReader implements RecordSource, AutoCloseable {
                 records,
                 next,
                 Checkpoints.isCompacted(source.topic()) && next - offset > count,
-                importer -> importer.append(offset, records, read.codecs.subList(0, count), next));
+                (importer, saved) -> importer.append(offset, records, read.codecs.subList(0, count), next));
     }
 
-    /** Forgets all other topics. */
+    /** Unassigns the consumer from all topics except these, and those with a read in progress. */
     void retain(Set<String> topics) {
         requests.add(() -> {
             if (positions.keySet().removeIf(it -> !topics.contains(it.topic()) && !reads.containsKey(it))) {
@@ -171,7 +174,10 @@ final class KafkaReader implements RecordSource, AutoCloseable {
         }
     }
 
-    /** The consumer names the partition of a corrupt batch only in its message. Any other failure ends all reads. */
+    /**
+     * Fails the reads of the partitions that the exception's message names, or all reads if it names none. Kafka's
+     * consumer reports the partition of a corrupt batch only in that text.
+     */
     private void fail(Throwable failure) {
         List<String> words = List.of(String.valueOf(failure.getMessage()).split("[.,]? |\\.$", -1));
         Set<TopicPartition> named = Set.copyOf(Sets.filter(reads.keySet(), it -> words.contains(it.toString())));
@@ -199,7 +205,8 @@ final class KafkaReader implements RecordSource, AutoCloseable {
         try {
             polled = consumer.poll(Duration.ofMillis(10));
         } finally {
-            deserializer.checkCluster(); // This also replaces an offset error that comes from another cluster.
+            // If the address now leads to another cluster, report that instead of the offset error that it causes.
+            deserializer.checkCluster();
         }
         polled.nextOffsets().forEach((partition, next) -> {
             positions.put(partition, next.offset());
@@ -243,7 +250,10 @@ final class KafkaReader implements RecordSource, AutoCloseable {
         }
     }
 
-    /** No deserializer sees a record without a key and a value, so it gets the codec of its predecessor. */
+    /**
+     * Returns the codec of a record. Kafka calls no deserializer for a record that has neither a key nor a value, so
+     * such a record gets the codec of the previous one.
+     */
     private static Compression codecOf(@Nullable Decoded part, List<Compression> earlier) {
         if (part != null) {
             return part.codec();

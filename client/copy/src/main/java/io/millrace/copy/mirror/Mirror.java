@@ -51,7 +51,10 @@ public final class Mirror implements AutoCloseable {
     private static final Pattern NOT_COPIED =
             Pattern.compile("min\\.insync\\.replicas|(unclean|remote|local|leader|follower)\\..*");
 
-    /** An import does not allow deduplication, and validation would refuse records that are older than the setting. */
+    /**
+     * The settings that are copied only at the cutover. An import does not allow deduplication, and schema validation
+     * would refuse records that were written before it was turned on.
+     */
     private static final Pattern COPIED_AT_CUTOVER = Pattern.compile("deduplication\\..*|.*schema\\.validation.*");
 
     private final SourceOptions options;
@@ -183,7 +186,8 @@ public final class Mirror implements AutoCloseable {
                         .filter(StateEntry::hasGroupTimeouts)
                         .forEach(entries::add);
             } else {
-                // A share group that has not started yet needs its settings, which say where it starts.
+                // A share group that has not started yet needs its settings, which say where it starts. KafkaGroups
+                // gives every share group the setting "defaults", so only further settings count.
                 item.getEntriesList().stream()
                         .filter(it -> it.getShareGroup().getCursorsCount() == 0
                                 && it.getShareGroup().getSettingsCount() > 1)
@@ -232,7 +236,10 @@ public final class Mirror implements AutoCloseable {
         listener.onResult("all partitions match; the clients can now use the target");
     }
 
-    /** An import cannot replace the positions of a share group, so it waits for the cutover. */
+    /**
+     * Imports the share groups and the timeouts of consumer groups. This runs only at the cutover, because a second
+     * import could not replace the positions of a share group.
+     */
     private void importOtherGroupState(List<StateEntry> state) {
         for (StateEntry entry : state) {
             if (!entry.hasOffsets()) {
@@ -251,7 +258,10 @@ public final class Mirror implements AutoCloseable {
         }
     }
 
-    /** The copy has other segments and sizes, so its retention can delete records that the source still has. */
+    /**
+     * Fails if the target has deleted records that a group has not read yet. The copy has other segments and sizes, so
+     * its retention can delete records that the source still has.
+     */
     private void checkUnreadRecordsRemain(List<StateEntry> state, Map<String, Topic> topics) {
         for (StateEntry entry : state) {
             entry.getOffsets()
@@ -291,7 +301,8 @@ public final class Mirror implements AutoCloseable {
         Function<RangeChecksum.Range, RangeChecksum> checksum = range -> Checkpoints.isCompacted(partition.topic())
                 ? RangeChecksum.ofLatest(range, comparesTimestamps, VERIFIED_KEYS_MAX)
                 : RangeChecksum.ofAll(range, comparesTimestamps);
-        // A key whose tombstone was never copied can be anywhere in a copy that only compacts.
+        // If the mirror has missed a tombstone, the deleted key can be anywhere in the copy, even below the source's
+        // start. A topic without retention is therefore read from the start of the copy.
         long copyStart = Checkpoints.allowsDeletion(partition.topic()) ? start : copied.start();
         RangeChecksum original = checksum.apply(visitor ->
                 source.records().forEachRecord(partition, start, partition.log().getEnd(), options.timeout(), visitor));
@@ -326,8 +337,8 @@ public final class Mirror implements AutoCloseable {
         }
 
         @Override
-        public void onCompacted(Partition partition) {
-            // The cutover finds a missed tombstone.
+        public void onCompacted(Partition partition, long from, long until) {
+            // Compaction may have removed a tombstone before it was copied. The comparison at the cutover detects that.
         }
 
         @Override

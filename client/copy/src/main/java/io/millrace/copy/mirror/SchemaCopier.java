@@ -16,7 +16,10 @@ import java.util.function.Consumer;
 
 /** The part of the mirror that follows a schema registry. Only {@link #lacksSchemaOf} is thread-safe. */
 final class SchemaCopier {
-    /** The REST API does not reveal permanently deleted ids, which can be above all others. */
+    /**
+     * The ids that the target skips at the cutover. The source may have used higher ids than it lists, because its REST
+     * API does not show permanently deleted schemas.
+     */
     private static final int CUTOVER_ID_GAP = 100_000;
 
     private final SourceRegistry source;
@@ -26,7 +29,10 @@ final class SchemaCopier {
     private boolean started;
     private volatile Set<Integer> importedIds = Set.of();
 
-    /** The source's ends before the last copy, which therefore has the schemas of all records below them. */
+    /**
+     * The ends of the source's logs just before the latest copy of the registry. That copy has the schemas of all
+     * records below them.
+     */
     private volatile Map<TopicPartition, Long> coveredEnds = Map.of();
 
     SchemaCopier(URI url, MillraceClient target, SourceOptions options) {
@@ -36,8 +42,8 @@ final class SchemaCopier {
     }
 
     /**
-     * Copies the changes. Except for the last copy, this takes at most a fifth of the time, and
-     * tolerates outages.
+     * Copies the changes of the registry. Unless {@code isLast} is set, it skips calls so that copying takes at most a
+     * fifth of the time, and after its first success it only warns of an outage.
      */
     void copy(Map<TopicPartition, Long> ends, boolean isLast, Consumer<String> warn) {
         long startedNanos = System.nanoTime();

@@ -9,14 +9,25 @@ import java.util.function.Consumer;
 
 /** A receiver of exported items. The records of a partition arrive in their order. */
 public interface ExportSink {
-    /** What has written a record. It shows whether the new primary writes that record again by itself. */
+    /** The origin of a record. It shows whether the new primary may write that record again by itself. */
     enum Writer {
         /** A producer, with or without a transaction. */
         CLIENT,
-        /** A transaction that also committed consumer offsets. Its application processes that input again. */
+        /** A transaction that also committed consumer offsets. The export does not know its group or its input. */
         PIPELINE,
-        /** A route, the scheduler or a queue. */
+        /**
+         * A broker, if the record's content alone identifies it. That is true of a dead letter, whose headers name its
+         * origin. It is assumed for all records of brokers if the failover has not saved its scheduled messages.
+         */
         BROKER,
+        /**
+         * A route, or the scheduler for a message that the new primary has not taken over. The timestamp is part of the
+         * record's identity. A route that repeats a copy keeps the timestamp, and a delivery with another timestamp
+         * belongs to another message.
+         */
+        ROUTE_OR_SCHEDULER,
+        /** The scheduler, for a message that the new primary has taken over. The new primary decides its outcome. */
+        TAKEN_OVER,
         /** A transaction of which the standby may have had only a part. The export of the failback has all of it. */
         PARTIAL_TRANSACTION
     }

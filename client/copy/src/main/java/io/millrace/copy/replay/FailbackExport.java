@@ -12,20 +12,22 @@ import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.DiscardedRange;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.StoredRecord;
-import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.protocol.v1.StateItem;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 
 /**
- * What only an old primary has. The same state of the two clusters always gives the same items in the same order.
+ * The export of the records, schemas and scheduled messages that only an old primary has. The same state of the two
+ * clusters always gives the same items in the same order.
  *
  * @param takenOver has the scheduled messages that the new primary had at the switch
+ * @param fingerprints the contents of those messages, from {@link TakenOverMessages#savedIn}
  * @param includesOpen whether to include uncommitted records if a transaction is still open, instead of failing
  */
 public record FailbackExport(
@@ -33,6 +35,7 @@ public record FailbackExport(
         MillraceClient newPrimary,
         List<Range> tails,
         Checkpoint takenOver,
+        Map<String, String> fingerprints,
         boolean includesOpen) {
     /**
      * The offsets from {@code from} up to the exclusive {@code until}. They may lie outside the log.
@@ -55,29 +58,28 @@ public record FailbackExport(
                         version, oldPrimary.schemas().schema(version.id()).source()));
             }
         }
-        exportRecords(sink);
         CheckpointClient source = new CheckpointClient(oldPrimary);
+        Checkpoint state = Checkpoints.requireAvailable(source.readState());
+        exportRecords(sink, new TakenOverMessages(fingerprints, state));
         ScheduledIds scheduled = new ScheduledIds(newPrimary);
-        for (StateItem request :
-                ScheduledMessages.onlyIn(Checkpoints.requireAvailable(source.readState()), takenOver)) {
+        for (StateItem request : ScheduledMessages.onlyIn(state, takenOver)) {
             ScheduledMessages.read(source, request, entry -> entry.getScheduled().getMessagesList().stream()
                     .filter(it -> !scheduled.contains(it))
                     .forEach(sink::addScheduled));
         }
     }
 
-    private void exportRecords(ExportSink sink) {
+    private void exportRecords(ExportSink sink, TakenOverMessages messages) {
         LogReader logs = new LogReader(oldPrimary);
-        Set<Long> pipelines = new HashSet<>();
+        var pipelines = new PipelineTransactions();
         for (Range tail : tails) {
             long end = oldPrimary.backups().bounds(tail.partition()).highWatermark();
-            logs.forEachBatch(tail.partition(), startOf(tail.all()), end, IsolationLevel.READ_UNCOMMITTED, batch -> {
-                if (batch.isControl()
-                        && batch.recordCount() > 0
-                        && TransactionMarker.of(batch).withOffsets()) {
-                    pipelines.add(batch.producerId());
-                }
-            });
+            logs.forEachBatch(
+                    tail.partition(),
+                    startOf(tail.all()),
+                    end,
+                    IsolationLevel.READ_UNCOMMITTED,
+                    batch -> pipelines.add(tail.partition(), batch));
         }
         for (Range tail :
                 tails.stream().sorted(Comparator.comparing(Range::partition)).toList()) {
@@ -86,20 +88,15 @@ public record FailbackExport(
             var isolation = includesOpen && bounds.lastStable() < end
                     ? IsolationLevel.READ_UNCOMMITTED
                     : IsolationLevel.READ_COMMITTED;
-            forEachDiscarded(
-                    logs,
-                    tail.partition(),
-                    tail.all(),
-                    end,
-                    isolation,
-                    (batch, record) -> sink.addRecord(
-                            tail.partition(),
-                            record,
-                            Idempotence.isInternal(batch.producerId())
-                                    ? ExportSink.Writer.BROKER
-                                    : pipelines.contains(batch.producerId())
-                                            ? ExportSink.Writer.PIPELINE
-                                            : ExportSink.Writer.CLIENT));
+            forEachDiscarded(logs, tail.partition(), tail.all(), end, isolation, (batch, record) -> {
+                ExportSink.Writer writer = ExportSink.Writer.CLIENT;
+                if (Idempotence.isInternal(batch.producerId())) {
+                    writer = messages.writerOf(tail.partition(), record);
+                } else if (pipelines.contains(tail.partition(), batch)) {
+                    writer = ExportSink.Writer.PIPELINE;
+                }
+                sink.addRecord(tail.partition(), record, writer);
+            });
         }
     }
 

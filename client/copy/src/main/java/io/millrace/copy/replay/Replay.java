@@ -47,8 +47,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One replay of an export in the new primary. It reads the export twice, so a damaged one changes nothing. It writes
- * only what the cluster lacks, so it can be repeated. Not thread-safe.
+ * One replay of an export in the new primary. It reads the whole export before it writes, so a damaged export changes
+ * nothing. It writes only what the cluster lacks, so it can be repeated. Not thread-safe.
  */
 public final class Replay {
     private static final int RECORDS_PER_PROGRESS_LINE = 100_000;
@@ -72,6 +72,7 @@ public final class Replay {
     private final Map<String, Integer> needed = new TreeMap<>();
 
     private final Map<Verdict, Long> counts = new EnumMap<>(Verdict.class);
+    private final Map<String, Long> derivedByTopic = new TreeMap<>();
     private long scheduled;
 
     public Replay(MillraceClient client, Options options, CopyListener listener) {
@@ -112,7 +113,7 @@ public final class Replay {
                     Math.min(first, switchOffset),
                     bounds.lastStable(),
                     it -> filter.addExisting(partition, it, it.offset() >= switchOffset));
-            // An open transaction hides the records of an earlier replay from a committed read.
+            // A committed read stops at an open transaction, but an earlier replay may have written records after it.
             logs.forEachBatch(
                     partition, bounds.lastStable(), bounds.highWatermark(), IsolationLevel.READ_UNCOMMITTED, batch -> {
                         if (!batch.isTransactional()) {
@@ -142,9 +143,21 @@ public final class Replay {
                         CopyListener.count(counts.getOrDefault(Verdict.MISSING, 0L), "record"),
                         CopyListener.count(scheduled, "scheduled message"),
                         CopyListener.count(schemas.size(), "schema")));
+        reportLeftOut();
+    }
+
+    private void reportLeftOut() {
         counts.remove(Verdict.MISSING);
         counts.forEach((verdict, count) -> listener.onResult("Left out " + CopyListener.count(count, "record") + " "
-                + verdict.reason + (verdict == Verdict.PRESENT ? "." : ". To replay them, add --all.")));
+                + verdict.reason + (verdict.canBeOverridden() ? ". To replay them, add --all." : ".")));
+        if (!derivedByTopic.isEmpty()) {
+            listener.onWarning("the following topics may still lack records. An application, a route or a queue"
+                    + " produces them again only if it processes the same input in this cluster, which this"
+                    + " command cannot check. Let it catch up, and then replay each topic that still lacks them"
+                    + " with --all --topics TOPIC");
+            derivedByTopic.forEach((topic, count) ->
+                    listener.onWarning(topic + ": " + CopyListener.count(count, "record") + " left out"));
+        }
     }
 
     /**
@@ -184,6 +197,7 @@ public final class Replay {
         return merged;
     }
 
+    /** The first read of the export. It collects the schemas, the needed topics and the fingerprints of the records. */
     private final class FirstPass implements ExportSink {
         @Override
         public void addSchema(Schema schema) {
@@ -212,6 +226,7 @@ public final class Replay {
         }
     }
 
+    /** The second read of the export. It writes the records and scheduled messages that the cluster lacks. */
     private final class SecondPass implements ExportSink {
         private final Producer producer;
         private final ScheduledIds known = new ScheduledIds(client);
@@ -231,8 +246,11 @@ public final class Replay {
                 return;
             }
             Verdict found = filter.decide(partition, record, writer);
-            Verdict verdict = options.includesAll() && found != Verdict.PRESENT ? Verdict.MISSING : found;
+            Verdict verdict = options.includesAll() && found.canBeOverridden() ? Verdict.MISSING : found;
             long count = counts.merge(verdict, 1L, Long::sum);
+            if (verdict == Verdict.DERIVED) {
+                derivedByTopic.merge(partition.topic(), 1L, Long::sum);
+            }
             if (verdict == Verdict.MISSING && !options.dryRun()) {
                 Long timestamp = record.timestampMillis() < 0 ? null : record.timestampMillis();
                 var unused = producer.send(new ProducerRecord(
@@ -261,7 +279,7 @@ public final class Replay {
                 flush(); // A message that is due must not overtake the records.
                 var entry = ScheduledBackup.newBuilder().setTopic(message.getTopic());
                 if (prepared.add(message.getTopic())) {
-                    store(entry); // An empty entry keeps new messages from getting the imported ids.
+                    store(entry); // An entry without messages makes the scheduler skip the ids that are imported next.
                 }
                 store(entry.addMessages(message));
             }

@@ -21,16 +21,19 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * The decision which exported records the new primary really lacks. Pass it all exported records, then the records of
- * the new primary, and then ask for each exported record again. It keeps about 150 bytes for each. Pure.
+ * The decision which exported records a replay writes (docs/design/recovery.md#replay). Pass it all exported records,
+ * then the records of the new primary, and then ask for each exported record again. It keeps about 150 bytes for each.
+ * Pure.
  */
 final class ReplayFilter {
     /** What happens to an exported record. */
     enum Verdict {
         MISSING(""),
         PRESENT("that this cluster already has"),
+        TAKEN_OVER("of delayed or half messages that this cluster took over at the switch"),
         SUPERSEDED("of compacted topics whose keys have newer values here"),
-        REGENERATED("that exactly-once applications, routes or queues write again from their input"),
+        /** The record results from other records. Whether it is produced again is unknown, so the operator decides. */
+        DERIVED("that exactly-once applications, routes or queues produced from other records"),
         PARTIAL("of transactions that may be incomplete; the export of the failback has them whole");
 
         final String reason;
@@ -38,28 +41,41 @@ final class ReplayFilter {
         Verdict(String reason) {
             this.reason = reason;
         }
+
+        /** Returns whether the operator may have such a record replayed nevertheless. */
+        boolean canBeOverridden() {
+            return this != PRESENT && this != TAKEN_OVER;
+        }
     }
 
     /**
-     * Keeps the timestamp of a record whose topic would replace it, so that a repeated replay recognizes the record.
+     * The header for the original timestamp in a topic with {@code LogAppendTime}. A repeated replay needs that
+     * timestamp to recognize the record.
      */
     static final String TIMESTAMP_HEADER = "millrace-original-timestamp";
+
+    /** The header with which the scheduler names the message in a dead letter. */
+    static final String SCHEDULED_ID_HEADER = "dlq.scheduled.id";
 
     private final Map<String, Topic> topics;
     private final Multimap<String, String> routeTargets;
     private final Map<TopicPartition, Long> firstOffsets = new TreeMap<>();
 
-    /** The offsets of the exported records, by their fingerprints. A compacted key alone has the highest offset. */
+    /**
+     * The offsets of the exported records, by their fingerprints. The key of a record in a compacted topic is also a
+     * fingerprint. It maps to {@code Long.MAX_VALUE}, because a new value of that key supersedes all exported ones.
+     */
     private final Map<HashCode, Long> exported = new HashMap<>();
     /** For each compacted key, the offset below which the new primary has a newer value than the export. */
     private final Map<HashCode, Long> supersededBelow = new HashMap<>();
 
     /**
-     * The fingerprints that the new primary has. Two equal records are exported twice, so each match is used only once.
+     * The fingerprints that the new primary has. An export can have several equal records, so each record of the new
+     * primary accounts for only one of them.
      */
     private final Multiset<HashCode> found = HashMultiset.create();
 
-    /** The contents that routes will write, once the exported records of their sources are there. */
+    /** The contents that routes may write, if the exported records of their sources are replayed. */
     private final Multiset<HashCode> routed = HashMultiset.create();
 
     /**
@@ -90,8 +106,8 @@ final class ReplayFilter {
     }
 
     /**
-     * Returns the offset from which a partition has its own records. Release 2.1.0 has not recorded the gap of a
-     * failover.
+     * Returns the offset from which the new primary's records were written after the switch. That is the start of the
+     * failover's gap. Release 2.1.0 did not record gaps, so without one it is the first exported offset.
      *
      * @param wasCopy false for a topic that was created after the switch
      */
@@ -122,19 +138,27 @@ final class ReplayFilter {
 
     Verdict decide(TopicPartition partition, StoredRecord record, ExportSink.Writer writer) {
         HashCode identity = identityOf(partition, record, writer);
+        boolean mayBeRouted = writer == ExportSink.Writer.BROKER || writer == ExportSink.Writer.ROUTE_OR_SCHEDULER;
         if (found.remove(atOffset(partition, record)) || found.remove(identity)) {
             return Verdict.PRESENT;
+        } else if (writer == ExportSink.Writer.TAKEN_OVER) {
+            return Verdict.TAKEN_OVER;
         } else if (writer == ExportSink.Writer.PARTIAL_TRANSACTION) {
             return Verdict.PARTIAL;
         } else if (writer == ExportSink.Writer.PIPELINE
-                || (writer == ExportSink.Writer.BROKER
-                        && (routed.remove(identity)
-                                || TopicName.deadLetterSource(partition.topic()).isPresent()))) {
-            return Verdict.REGENERATED;
+                || (mayBeRouted && routed.remove(contentOf(partition.topic(), record)))
+                || (writer == ExportSink.Writer.BROKER && isDeadLetterOfRecord(partition, record))) {
+            return Verdict.DERIVED;
         }
         return record.offset() < supersededBelow.getOrDefault(keyOf(partition, record), 0L)
                 ? Verdict.SUPERSEDED
                 : Verdict.MISSING;
+    }
+
+    /** The dead letter of a scheduled message is the only copy of that message, so nothing can produce it again. */
+    private static boolean isDeadLetterOfRecord(TopicPartition partition, StoredRecord record) {
+        return TopicName.deadLetterSource(partition.topic()).isPresent()
+                && record.headers().stream().noneMatch(header -> header.key().equals(SCHEDULED_ID_HEADER));
     }
 
     /** Returns the headers with which a record is replayed. */
@@ -154,9 +178,12 @@ final class ReplayFilter {
         return topics.getOrDefault(partition.topic(), Topic.getDefaultInstance());
     }
 
-    /** If a broker writes a record again, it can get another timestamp. */
+    /**
+     * Returns the fingerprint that the record has once the new primary has it at a new offset. It omits the timestamp
+     * if the new primary can write the same record with another one, as with a dead letter or a taken-over message.
+     */
     private HashCode identityOf(TopicPartition partition, StoredRecord record, ExportSink.Writer writer) {
-        return writer == ExportSink.Writer.BROKER
+        return writer == ExportSink.Writer.BROKER || writer == ExportSink.Writer.TAKEN_OVER
                 ? contentOf(partition.topic(), record)
                 : withTimestamp(
                         partition,
@@ -182,7 +209,8 @@ final class ReplayFilter {
         return contentOf(partition + " key", new StoredRecord(0, 0, record.key(), null, List.of()));
     }
 
-    private static HashCode contentOf(String scope, StoredRecord record) {
+    /** {@link TakenOverMessages} stores these hashes, so the formula must not change. */
+    static HashCode contentOf(String scope, StoredRecord record) {
         byte[] content = ChunkRecords.encode(new StoredRecord(0, 0, record.key(), record.value(), record.headers()))
                 .toByteArray();
         return Hashing.murmur3_128()

@@ -12,7 +12,10 @@ import java.util.Set;
 final class ScheduledIds {
     private final MillraceClient cluster;
 
-    /** The unfinished messages of the latest topic. A listing saves a round trip between regions for each of them. */
+    /**
+     * The unfinished messages of the topic that was asked for last. They are listed once, because a lookup of each
+     * would need a round trip between regions.
+     */
     private final Set<String> unfinished = new HashSet<>();
 
     private String topic = "";

@@ -3,10 +3,14 @@ package io.millrace.copy.schema;
 import io.millrace.client.admin.schema.SchemaAdmin;
 import io.millrace.client.admin.schema.SchemaSource;
 import io.millrace.client.admin.schema.SchemaVersion;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The contents of a schema registry. Backups store it as JSON, so the names of all nested components are a format.
@@ -20,17 +24,30 @@ public record RegistrySnapshot(
         Map<Integer, SchemaSource> schemas,
         Map<String, Map<String, String>> settings,
         int lastId) {
+    /** Reads a registry. It omits the versions whose schemas are deleted permanently during the call. */
     public static RegistrySnapshot read(SchemaAdmin registry) {
-        var snapshot =
-                new RegistrySnapshot(registry.list("", true), new TreeMap<>(), new TreeMap<>(), registry.lastId());
+        List<SchemaVersion> listed = registry.list("", true);
+        var snapshot = new RegistrySnapshot(new ArrayList<>(), new TreeMap<>(), new TreeMap<>(), registry.lastId());
         snapshot.settings.put("", registry.settings("").configured());
-        for (SchemaVersion version : snapshot.versions) {
-            snapshot.schemas.computeIfAbsent(
-                    version.id(), id -> registry.schema(id).source());
-            snapshot.settings.computeIfAbsent(
-                    version.subject(), name -> registry.settings(name).configured());
+        for (SchemaVersion version : listed) {
+            if (snapshot.schemas.computeIfAbsent(version.id(), id -> find(registry, id)) != null) {
+                snapshot.versions.add(version);
+                snapshot.settings.computeIfAbsent(
+                        version.subject(), name -> registry.settings(name).configured());
+            }
         }
         return snapshot;
+    }
+
+    private static @Nullable SchemaSource find(SchemaAdmin registry, int id) {
+        try {
+            return registry.schema(id).source();
+        } catch (MillraceException e) {
+            if (e.errorCode() != ErrorCode.SCHEMA_ERROR) {
+                throw e;
+            }
+            return null;
+        }
     }
 
     SchemaSource schemaOf(SchemaVersion version) {

@@ -5,6 +5,7 @@ import io.millrace.client.admin.schema.SchemaSource;
 import io.millrace.client.admin.schema.SchemaVersion;
 import io.millrace.client.common.MillraceException;
 import io.millrace.copy.CopyException;
+import io.millrace.copy.Tasks;
 import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.protocol.v1.SchemaDefinition;
 import io.millrace.schema.Schemas;
@@ -18,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BiConsumer;
 
 /**
  * A writer of another registry's contents, with their ids and versions. A subject is in the mode IMPORT only while it
@@ -54,6 +56,13 @@ public final class SchemaImporter {
      * @throws CopyException if the target refuses a version, or before any change if an id or version conflicts
      */
     public List<SchemaVersion> run(RegistrySnapshot source) {
+        return run(source, (subject, refusal) -> {
+            throw refusal;
+        });
+    }
+
+    /** Like {@link #run(RegistrySnapshot)}, but reports what the target refuses by subject, and continues. */
+    public List<SchemaVersion> run(RegistrySnapshot source, BiConsumer<String, CopyException> refusals) {
         existing.clear();
         target.list("", true).forEach(version -> existing.put(new Key(version), version));
         checkConflicts(source);
@@ -63,19 +72,35 @@ public final class SchemaImporter {
         List<SchemaVersion> skipped = new ArrayList<>(source.versions());
         List<SchemaVersion> ordered = takeInReferenceOrder(source, skipped);
         try {
-            ordered.forEach(version -> register(version, source.schemaOf(version)));
+            ordered.forEach(it -> attempt(it.subject(), refusals, () -> register(it, source.schemaOf(it))));
             Collections.reverse(ordered); // A version cannot be deleted before those that refer to it.
             ordered.stream()
                     .filter(it -> !existing.getOrDefault(new Key(it), it).deleted())
-                    .forEach(this::copyDeletion);
+                    .forEach(it -> attempt(it.subject(), refusals, () -> copyDeletion(it)));
         } finally {
             opened.forEach((subject, mode) -> target.alterSettings(subject, mode, List.of(MODE), true));
             opened.clear();
         }
         // The registry's settings come last, because its mode can forbid changes.
-        new TreeMap<>(source.settings()).descendingMap().forEach(this::configure);
+        new TreeMap<>(source.settings())
+                .descendingMap()
+                .forEach((subject, settings) -> attempt(subject, refusals, () -> configure(subject, settings)));
         imported = source;
         return skipped;
+    }
+
+    private static void attempt(String subject, BiConsumer<String, CopyException> refusals, Runnable change) {
+        try {
+            change.run();
+        } catch (CopyException e) {
+            refusals.accept(subject, e);
+        } catch (MillraceException e) {
+            if (Tasks.isOutage(e)) {
+                throw e;
+            }
+            refusals.accept(
+                    subject, new CopyException("cannot configure subject '" + subject + "': " + e.getMessage()));
+        }
     }
 
     public static String describeSkipped(SchemaVersion version) {
@@ -133,7 +158,10 @@ public final class SchemaImporter {
         return message.build();
     }
 
-    /** Removes and returns versions, each after those that it refers to. */
+    /**
+     * Orders the versions so that each follows those that it refers to. It removes them from {@code remaining}, which
+     * keeps the versions with a missing reference.
+     */
     private static List<SchemaVersion> takeInReferenceOrder(RegistrySnapshot source, List<SchemaVersion> remaining) {
         Map<Key, SchemaVersion> ordered = new LinkedHashMap<>();
         do {

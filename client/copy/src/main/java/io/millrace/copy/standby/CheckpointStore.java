@@ -1,6 +1,5 @@
 package io.millrace.copy.standby;
 
-import com.google.common.base.Splitter;
 import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.log.CopierStore;
 import io.millrace.protocol.Bytes;
@@ -8,45 +7,60 @@ import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.protocol.v1.StateItem;
 import java.util.Base64;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The newest complete checkpoint of a standby, as entries of its {@link CopierStore}. Pure.
+ * The checkpoint to which a failover returns, as entries of the standby's {@link CopierStore}. It is the newest
+ * complete checkpoint, or a later {@link PartialCheckpoint}. Pure.
  *
- * <p>A checkpoint can be too large for one write. There are therefore two slots of chunks. A writer fills the unused
- * slot and then changes the pointer, so a crash leaves the old or the new checkpoint. Unchanged chunks are not written.
+ * <p>A checkpoint can be too large for one write, and most of it equals the previous one. It is therefore stored as a
+ * {@link PieceTree}. A writer adds the new pieces, changes the pointer, and then deletes the pieces that are no longer
+ * used, so a crash leaves the old or the new checkpoint.
  */
 final class CheckpointStore {
     private static final String KEY = "checkpoint";
-    private static final int CHUNK_CHARS = 16 << 10;
 
-    /** @param chunks 0 while the standby waits for its first checkpoint of the epoch */
-    record Pointer(long epoch, int slot, int chunks) {}
+    /**
+     * The entry that names the current checkpoint. It has neither a root nor chunks while the standby waits for its
+     * first checkpoint of the epoch.
+     *
+     * @param slot which of two series of keys has the chunks. Only release 2.2.0 stored chunks instead of pieces.
+     * @param chunks the number of chunks of a checkpoint that release 2.2.0 has stored, and otherwise 0
+     */
+    record Pointer(long epoch, int slot, int chunks, PieceTree.@Nullable Root root) {}
 
     private CheckpointStore() {}
 
     static Optional<Checkpoint> read(long epoch, Map<String, String> store) {
-        return pointerOf(store)
-                .filter(it -> it.epoch() == epoch && it.chunks() > 0)
-                .map(it -> CheckpointClient.parse(
-                        Checkpoint.parser(), Bytes.wrap(Base64.getDecoder().decode(textOf(it, store)))));
+        return pointerOf(store).filter(it -> it.epoch() == epoch).flatMap(pointer -> {
+            PieceTree.Root root = pointer.root();
+            return root == null
+                    ? readChunks(pointer, store)
+                    : Optional.of(CheckpointLayout.decode(PieceTree.read(root, store)));
+        });
     }
 
-    /** Returns whether the standby should have a checkpoint. It has none after a copier of release 2.1.0. */
+    /**
+     * Returns whether a copier that stores checkpoints has ever started on this standby. If so, a missing checkpoint
+     * means that the copy is incomplete. The copier of release 2.1.0 stored no checkpoints.
+     */
     static boolean isExpected(Map<String, String> store) {
         return store.containsKey(KEY);
     }
 
     /** Returns the entry that says that there is no complete checkpoint yet. */
     static Map<String, String> none(long epoch) {
-        return Map.of(KEY, CopierStore.encode(new Pointer(epoch, 0, 0)));
+        return Map.of(KEY, CopierStore.encode(new Pointer(epoch, 0, 0, null)));
     }
 
-    /** Returns the entries to write, in order. They have only what a failover needs, and no credentials. */
+    /**
+     * Returns the changes to the copier store that replace its checkpoint, in the order in which they must be written.
+     * The stored checkpoint has only what a failover needs. In particular, it has no credentials.
+     */
     static Map<String, String> write(long epoch, Checkpoint checkpoint, Map<String, String> store) {
         Checkpoint.Builder stored = Checkpoint.newBuilder().setAtomic(checkpoint.getAtomic());
         checkpoint.getTopicsList().forEach(it -> stored.addTopicsBuilder()
@@ -56,20 +70,20 @@ final class CheckpointStore {
         checkpoint.getItemsList().stream()
                 .filter(it -> it.getKind() != StateItem.Kind.SECURITY)
                 .forEach(it -> stored.addItems(it.toBuilder().clearVersion()));
-        String text = Base64.getEncoder().encodeToString(stored.build().toByteArray());
-        Pointer current = pointerOf(store).orElse(new Pointer(epoch, 0, 0));
-        if (current.epoch() == epoch
-                && current.chunks() > 0
-                && textOf(current, store).equals(text)) {
-            return Map.of();
+        PieceTree.Version version = PieceTree.write(
+                CheckpointLayout.encode(stored.build()),
+                pointerOf(store).map(Pointer::root).orElse(null),
+                store);
+        Map<String, String> changes = new LinkedHashMap<>(version.added());
+        String pointer = CopierStore.encode(new Pointer(epoch, 0, 0, version.root()));
+        if (!pointer.equals(store.get(KEY))) {
+            changes.put(KEY, pointer);
         }
-        int slot = 1 - current.slot();
-        List<String> chunks = Splitter.fixedLength(CHUNK_CHARS).splitToList(text);
-        Map<String, String> changes = new LinkedHashMap<>();
-        for (int i = 0; i < chunks.size() || store.containsKey(keyOf(slot, i)); i++) {
-            changes.put(keyOf(slot, i), i < chunks.size() ? chunks.get(i) : "");
-        }
-        changes.put(KEY, CopierStore.encode(new Pointer(epoch, slot, chunks.size())));
+        // This also deletes the chunks of release 2.2.0, and the pieces that an interrupted write has left.
+        store.keySet().stream()
+                .filter(key ->
+                        key.startsWith(PieceTree.KEY_PREFIX) && !version.keys().contains(key))
+                .forEach(key -> changes.put(key, ""));
         return changes;
     }
 
@@ -77,13 +91,13 @@ final class CheckpointStore {
         return CopierStore.decode(store.getOrDefault(KEY, ""), Pointer.class);
     }
 
-    private static String textOf(Pointer pointer, Map<String, String> store) {
-        return IntStream.range(0, pointer.chunks())
-                .mapToObj(i -> store.getOrDefault(keyOf(pointer.slot(), i), ""))
+    private static Optional<Checkpoint> readChunks(Pointer pointer, Map<String, String> store) {
+        String text = IntStream.range(0, pointer.chunks())
+                .mapToObj(chunk -> store.getOrDefault(KEY + " " + pointer.slot() + " " + chunk, ""))
                 .collect(Collectors.joining());
-    }
-
-    private static String keyOf(int slot, int chunk) {
-        return KEY + " " + slot + " " + chunk;
+        return pointer.chunks() == 0
+                ? Optional.empty()
+                : Optional.of(CheckpointClient.parse(
+                        Checkpoint.parser(), Bytes.wrap(Base64.getDecoder().decode(text))));
     }
 }

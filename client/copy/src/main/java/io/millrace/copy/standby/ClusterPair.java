@@ -18,7 +18,11 @@ import java.util.UUID;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
-/** The two clusters of one standby command. It connects to the other one on demand. Not thread-safe. */
+/**
+ * The two clusters of one {@code millrace standby} command. In this package, "this cluster" is the one that
+ * {@code --bootstrap-server} names, and "the other cluster" or "the peer" is the one that {@code --from} names. The
+ * connection to the other cluster is opened on demand. Not thread-safe.
+ */
 public final class ClusterPair implements AutoCloseable {
     final ConnectedCluster here;
 
@@ -34,7 +38,8 @@ public final class ClusterPair implements AutoCloseable {
     /**
      * Creates the pair.
      *
-     * @param newCopierClient creates another client of this cluster, which holds a version of its role
+     * @param newCopierClient creates a client of this cluster that sends the given role version with each request. The
+     *     brokers refuse its writes once the role has another version.
      * @param expectedPeerId the id that the other cluster must have, or empty
      */
     public ClusterPair(
@@ -62,7 +67,8 @@ public final class ClusterPair implements AutoCloseable {
             peerClient =
                     PeerClients.connect(options.clientProperties(), timeout).orElse(null);
         } catch (MillraceException e) {
-            // The usual advice for this error concerns --bootstrap-server.
+            // Rethrow only the message. For a MillraceException, the CLI would advise to check --bootstrap-server, but
+            // the address that has failed is the one in --from.
             throw new CopyException(e.getMessage() + adviceIfUnreachable);
         }
         return Optional.ofNullable(peerClient).map(client -> {
@@ -88,7 +94,12 @@ public final class ClusterPair implements AutoCloseable {
                 "the other cluster has the id " + actual + ", not " + expectedPeerId);
     }
 
-    /** Returns the role with which this process becomes the copier. It changes nothing. */
+    /**
+     * Checks that this cluster can copy from the primary, and returns the role that this process must set to become the
+     * copier. It changes nothing.
+     *
+     * @param primary empty if the primary is a Kafka
+     */
     ClusterRole checkCopier(Status current, Optional<ConnectedCluster> primary) {
         if (primary.isPresent() && options.selects()) {
             throw new CopyException.InvalidOptions(
@@ -118,7 +129,7 @@ public final class ClusterPair implements AutoCloseable {
                         Lineage.originOf(lease.role),
                         isPromoting);
         try {
-            return new StandbySession(lease, primary, target, store, options, listener);
+            return StandbySession.open(lease, primary, target, store, options, listener);
         } catch (RuntimeException e) {
             primary.close();
             throw e;

@@ -34,7 +34,7 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** A {@link SwitchedCluster} behind a client. Not thread-safe. */
+/** The {@link SwitchedCluster} that calls a real cluster through a client. Not thread-safe. */
 final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
     private static final int ADDRESSES_MAX = 3;
 
@@ -65,7 +65,10 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
         return client;
     }
 
-    /** Returns a client that holds a version of the role, and closes that of the previous version. */
+    /**
+     * Returns a client that sends this role version with each request, and closes the client of the previous version. A
+     * read-only cluster accepts writes only from a client with the current version.
+     */
     MillraceClient copierClient(long version) {
         if (copierClient == null || copierVersion != version) {
             close();
@@ -109,7 +112,8 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
             Map<TopicPartition, LogBounds> sealed = seal(version, open);
             bounds.putAll(sealed);
             open.removeIf(it -> isStable(Objects.requireNonNull(sealed.get(it.partition()))));
-            // A commit that has reached its partitions may not have reached its groups yet.
+            // Also wait for commits in progress. A commit may have written its markers to all partitions, but not yet
+            // have made its consumer offsets visible in the groups.
             boolean isCommitting = false;
             for (TransactionDescription transaction : client.admin().listTransactions()) {
                 isCommitting |= transaction.state() == TransactionDescription.State.PREPARE_COMMIT;

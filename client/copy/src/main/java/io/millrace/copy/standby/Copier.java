@@ -14,7 +14,11 @@ import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** The process of {@code standby start}. Once it has started, it survives outages of both clusters. Not thread-safe. */
+/**
+ * The main loop of {@code standby start}. It copies while this process holds the {@link CopierLease}. Otherwise it
+ * waits as a spare, and takes over if the active copier stops reporting. When this cluster has become the primary, it
+ * makes the old primary read-only. Once it has started, it survives outages of both clusters. Not thread-safe.
+ */
 public final class Copier {
     /** How long the copier must be silent before a spare takes over. */
     private static final long TAKEOVER_MILLIS = 10_000;
@@ -30,8 +34,9 @@ public final class Copier {
     /**
      * Creates the copier.
      *
-     * @param isService whether it never ends, and copies whenever its cluster is a standby
-     * @param recopy the topics whose copies are deleted first
+     * @param isService whether the process keeps running after a switch, and copies again whenever its cluster is a
+     *     standby. Otherwise it ends once it has made the old primary read-only.
+     * @param recopy the topics whose copies are deleted at the start, so that they are copied again
      */
     public Copier(ClusterPair pair, boolean isService, Set<String> recopy) {
         this.pair = pair;
@@ -67,7 +72,11 @@ public final class Copier {
         }
     }
 
-    /** Returns the failure, which it reports only if it differs from the previous one. */
+    /**
+     * Runs one step, and returns the message of its failure, or an empty string.
+     *
+     * @param reported the result of the previous call. The same failure is not reported twice in a row.
+     */
     private String attemptStep(String reported) {
         try {
             step();
@@ -96,7 +105,8 @@ public final class Copier {
             pair.listener.onResult(
                     "this cluster has the role " + role.kind() + ", and this process is not its copier; waiting");
         }
-        // The process that has just changed the role may not have reported yet.
+        // Another process that has just become the copier may not have sent its first report yet. This process
+        // therefore also waits for some time after it has seen a new role version.
         boolean isVacant =
                 own.reportAge().toMillis() >= TAKEOVER_MILLIS && Tasks.nowMillis() - seenMillis >= TAKEOVER_MILLIS / 4;
         if (holds || role.version() == 0 || (role.kind() == Kind.STANDBY && isVacant)) {
@@ -107,11 +117,15 @@ public final class Copier {
         }
     }
 
-    /** Runs one session. Its lease outlives it, so that the brokers learn why nothing is copied. */
+    /**
+     * Becomes the copier, and runs one session until it fails or the lease is lost. The lease stays open after a
+     * failure, so that it keeps reporting that failure to the brokers.
+     */
     private void copy(Status own) {
         Optional<ConnectedCluster> primary = pair.connect(pair.options.timeout(), "");
         ClusterRole next = pair.checkCopier(own, primary);
-        // The service may run beside both clusters. While both are empty, nothing shows the direction.
+        // An operator may run this service for each of the two clusters. While both are empty, each service would make
+        // its own cluster the standby. The cluster that gets the first topic therefore becomes the primary.
         refuseIf(
                 isService
                         && own.role().version() == 0
@@ -128,12 +142,13 @@ public final class Copier {
             try (StandbySession session = pair.openSession(held, primary, /* isPromoting= */ false)) {
                 recopy.forEach(session::recopy);
                 recopy.clear();
-                session.follow();
+                session.follow(held, pair.listener);
             }
             return List.of();
         });
         if (!held.isLost()) {
-            Tasks.sleep(2_000); // Each session adds an entry to the metadata log.
+            // Limit the rate of retries, because each new session changes the role, which adds a metadata entry.
+            Tasks.sleep(2_000);
         }
     }
 

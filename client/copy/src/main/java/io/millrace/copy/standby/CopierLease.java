@@ -16,7 +16,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
 /**
- * The version of the role that makes this process the copier. A thread reports its progress every second. Thread-safe.
+ * The right of this process to be the copier. The process gets it by changing the standby's role to a new version. It
+ * does not expire with time: it is lost when another process changes the role again. A background thread reports the
+ * copier's progress to the brokers every second. Thread-safe.
  */
 final class CopierLease implements AutoCloseable {
     final ClusterRole role;
@@ -39,8 +41,7 @@ final class CopierLease implements AutoCloseable {
     }
 
     /** Reports a new checkpoint at once, so that the brokers do not overestimate its age. */
-    void onCheckpoint(long startedMillis) {
-        progress.onCheckpoint(startedMillis);
+    void reportNow() {
         if (isReportDue.compareAndSet(false, true)) {
             reporter.execute(this::sendReport);
         }
@@ -67,7 +68,8 @@ final class CopierLease implements AutoCloseable {
     }
 
     /**
-     * Runs an activity that is repeated anyway. Its failure, or the problems that it returns, replace its earlier ones.
+     * Runs one round of a periodic activity, and does not throw if it fails. The failure, or the problems that
+     * {@code work} returns, replace the problems that were reported for the previous round of the same activity.
      */
     void attempt(String activity, Supplier<List<String>> work) {
         attemptIfPresent(activity, () -> Optional.of(work.get()));

@@ -6,13 +6,16 @@ import io.millrace.copy.CopyListener;
 import io.millrace.copy.replay.ExportSink;
 import io.millrace.copy.replay.Exporter;
 import io.millrace.copy.replay.FailbackExport;
+import io.millrace.copy.replay.TakenOverMessages;
 import io.millrace.protocol.v1.Checkpoint;
+import java.util.Map;
 import java.util.Optional;
 
 /**
  * The step that makes an old primary the standby of its successor.
  *
- * @param exporter saves what only the old primary has. Without one, the failback fails if there is anything.
+ * @param exporter saves the records, schemas and scheduled messages that only the old primary has. If it is empty and
+ *     there are any, the failback fails.
  */
 public record Failback(ClusterPair pair, Optional<Exporter> exporter, boolean dryRun) {
     public void run() {
@@ -38,9 +41,15 @@ public record Failback(ClusterPair pair, Optional<Exporter> exporter, boolean dr
         plan.deleted()
                 .forEach(topic -> listener.onResult(
                         "topic " + topic + " must be deleted here, and is copied again if the primary has it"));
-        Checkpoint takenOver = CheckpointStore.read(primary.describe().role().epoch() - 1, primary.readCopierStore())
-                .orElse(Checkpoint.getDefaultInstance());
-        var content = new FailbackExport(pair.here.client(), primary.client(), plan.tails(), takenOver, dryRun);
+        long epoch = primary.describe().role().epoch() - 1;
+        Map<String, String> store = primary.readCopierStore();
+        var content = new FailbackExport(
+                pair.here.client(),
+                primary.client(),
+                plan.tails(),
+                CheckpointStore.read(epoch, store).orElse(Checkpoint.getDefaultInstance()),
+                TakenOverMessages.savedIn(store, epoch),
+                dryRun);
         long count = exporter.filter(it -> !dryRun).orElse(ExportSink::count).save(content::writeTo);
         refuseIf(
                 count > 0 && exporter.isEmpty() && !dryRun,

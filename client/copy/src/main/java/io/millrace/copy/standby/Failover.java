@@ -2,7 +2,10 @@ package io.millrace.copy.standby;
 
 import io.millrace.client.admin.recovery.StandbyAdmin.Status;
 import io.millrace.copy.CopyListener;
+import io.millrace.copy.Tasks;
+import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.replay.Exporter;
+import io.millrace.copy.replay.TakenOverMessages;
 import io.millrace.copy.standby.Lineage.PartitionEnd;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.standby.ClusterRole;
@@ -12,6 +15,9 @@ import io.millrace.protocol.v1.Checkpoint;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.function.Consumer;
 
 /**
  * A switch without the primary.
@@ -23,6 +29,9 @@ import java.util.Set;
  */
 public record Failover(
         ClusterPair pair, long offsetGap, Set<String> droppedTopics, boolean keepsAll, Exporter exporter) {
+    /** Without a limit, each request for an unavailable payload would wait for the client's timeout. */
+    private static final Duration SCHEDULED_READ_TIMEOUT = Duration.ofSeconds(30);
+
     public void run(boolean dryRun) {
         Status own = pair.own;
         ClusterRole role = own.role();
@@ -70,6 +79,9 @@ public record Failover(
                 .toList();
         ClusterRole role = pair.switchover.stopCopying(pair.own.role(), gap, dropped);
         try {
+            if (gap > 0) {
+                saveScheduledMessages(role);
+            }
             // Without a gap, this finishes a promotion, which has completed its last checkpoint.
             return pair.switchover.becomePrimary(
                     role,
@@ -77,7 +89,7 @@ public record Failover(
                     gap == 0
                             ? Switchover.Cut.KEEP_ALL
                             : (held, ends) -> new Rollback(
-                                            pair.here.copierClient(held.version()),
+                                            ConnectedStandby.open(pair.here.copierClient(held.version())),
                                             held,
                                             keepsAll,
                                             exporter,
@@ -90,7 +102,51 @@ public record Failover(
         }
     }
 
-    /** In an unfinished failback, the logs may still end before the gap of the previous failover. */
+    private void saveScheduledMessages(ClusterRole role) {
+        var standby = new CheckpointClient(pair.here.client());
+        saveScheduledMessages(
+                pair.here.readCopierStore(),
+                () -> TakenOverMessages.read(standby, role.epoch(), pair.listener),
+                changes -> pair.here.writeCopierStore(role.version(), changes),
+                SCHEDULED_READ_TIMEOUT,
+                pair.listener);
+    }
+
+    /**
+     * Replaces the entries of {@link TakenOverMessages}. Only a replay needs them, so neither a failure nor a slow read
+     * stops the failover.
+     */
+    static void saveScheduledMessages(
+            Map<String, String> store,
+            Callable<Map<String, String>> read,
+            Consumer<Map<String, String>> write,
+            Duration readTimeout,
+            CopyListener listener) {
+        ExecutorService pool = Tasks.newPool(1);
+        try {
+            // The entries of an earlier attempt may include the messages of a topic that this attempt has dropped.
+            Map<String, String> deletions = TakenOverMessages.deletions(store);
+            if (!deletions.isEmpty()) {
+                write.accept(deletions);
+            }
+            write.accept(Tasks.await(
+                    pool.submit(read),
+                    Tasks.nowMillis() + readTimeout.toMillis(),
+                    "timed out after " + readTimeout.toSeconds() + " s"));
+        } catch (RuntimeException e) {
+            listener.onWarning("cannot record which delayed and half messages this cluster takes over: "
+                    + Tasks.causeUnlessInterrupted(e) + ". The failover continues. A later 'millrace standby replay'"
+                    + " can append the old primary's delivery of a message that was cancelled here, and can skip a"
+                    + " lost delivery if this cluster has an equal record");
+        } finally {
+            pool.shutdownNow();
+        }
+    }
+
+    /**
+     * Returns the number of offsets to skip. In an unfinished failback, the logs may not have skipped the gap of the
+     * previous failover yet, so that gap is added.
+     */
     private long gapOf(Status own) {
         ClusterRole role = own.role();
         long lag = own.copier().stream()

@@ -14,7 +14,8 @@ import java.util.function.ToLongFunction;
 /**
  * A Kafka as the primary of a standby.
  *
- * @param isPromoting whether each checkpoint can be the last one
+ * @param isPromoting whether a promotion is running. Any checkpoint can then be the last one, so the copy of the
+ *     schemas is never skipped.
  */
 record KafkaPrimary(KafkaCluster cluster, CopierStore store, String origin, boolean isPromoting) implements Primary {
     @Override
@@ -33,7 +34,8 @@ record KafkaPrimary(KafkaCluster cluster, CopierStore store, String origin, bool
     }
 
     @Override
-    public Checkpoint copyAhead(Checkpoint checkpoint, Checkpoint own, Set<String> topics, List<String> problems) {
+    public Checkpoint copyAhead(
+            Checkpoint checkpoint, Checkpoint standbyState, Set<String> topics, List<String> problems) {
         Tasks.unlessRefused("ACLs", problems, () -> cluster.copyAcls(store, origin, topics, /* isWritable= */ true));
         Tasks.unlessRefused("schemas", problems, () -> cluster.copySchemas(checkpoint, isPromoting));
         return checkpoint;

@@ -27,7 +27,7 @@ final class Lineage {
     static final String END = "end ";
     static final String SYNCED = "synced";
 
-    /** The source of a topic that is not a true copy. */
+    /** The source id of a topic that was not copied from the primary, or whose copy has a doubt. */
     static final String NO_SOURCE = "-";
 
     /**
@@ -41,7 +41,14 @@ final class Lineage {
         }
     }
 
-    /** Where a topic has stopped being a copy, at the end of an epoch. */
+    /**
+     * The offsets at which the copy of a topic ended when its cluster became the primary. The two topics can differ
+     * from these offsets on.
+     *
+     * @param epoch the epoch that the switch has ended
+     * @param copyId the id of the topic in the new primary
+     * @param sourceId the id of the topic in the old primary, or {@link #NO_SOURCE}
+     */
     record Divergence(long epoch, String copyId, String sourceId, List<PartitionEnd> partitions) {
         /** Release 2.1.0 has written {@code EPOCH COPY_ID SOURCE_ID END,END,...}. */
         static Divergence decode(String value) {
@@ -61,7 +68,10 @@ final class Lineage {
 
     private Lineage() {}
 
-    /** Names the primary of a standby. Copies of an earlier epoch have diverged since, so they do not match. */
+    /**
+     * Returns the value of {@link Origin#cluster} for the copies of a standby. It includes the epoch, because a topic
+     * that was a copy in an earlier epoch may have received its own records since, and must not count as a copy.
+     */
     static String originOf(ClusterRole standby) {
         return standby.peer().clusterId() + "/" + standby.epoch();
     }
@@ -71,7 +81,10 @@ final class Lineage {
         return Long.toString(topic.id());
     }
 
-    /** Returns the id of the primary's topic of which this one is a true copy, or {@link #NO_SOURCE}. */
+    /**
+     * Returns the id of the primary's topic from which this topic is copied. Returns {@link #NO_SOURCE} if there is no
+     * such topic, or if the copy has a doubt.
+     */
     static String sourceOf(UUID topic, ClusterRole standby, Map<String, String> store) {
         return Origin.of(topic.toString(), store)
                 .filter(origin -> origin.cluster().equals(originOf(standby)) && !store.containsKey(DOUBT + topic))
@@ -92,8 +105,9 @@ final class Lineage {
     }
 
     /**
-     * Returns the entries that an old primary takes over. They mark the users and groups that both clusters share, so
-     * that it does not keep a deleted super user as one of its own.
+     * Returns the entries that a failback copies from the new primary's store to the old primary's store. Most of them
+     * mark the users, revocations and groups that both clusters have in common. A standby keeps unmarked ones as its
+     * own. Without the marks, the old primary would thus keep a super user that the new primary has deleted.
      */
     static Map<String, String> inherited(Map<String, String> store) {
         Map<String, String> entries = new TreeMap<>(store);

@@ -29,6 +29,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 import java.util.function.ToLongFunction;
@@ -45,9 +46,13 @@ final class MillracePrimary implements Primary, RecordSource {
     private final RegistryCopier schemas;
     private final OpenTails tails;
 
-    /** The versions that both clusters had at the latest copy without problems. */
+    /**
+     * For each kind of item, its versions in the primary and in the standby at the latest copy that had no problems.
+     * The copy is skipped while both are unchanged.
+     */
     private final Map<StateItem.Kind, List<Long>> comparedVersions = new EnumMap<>(StateItem.Kind.class);
 
+    /** Whether the last checkpoint with a pause succeeded. */
     private boolean wasAvailable;
     /** How long the last checkpoint with a pause took to fail, or 0 if it succeeded. */
     private long failedMillis;
@@ -62,7 +67,7 @@ final class MillracePrimary implements Primary, RecordSource {
         this.source = new CheckpointClient(client);
         this.target = new CheckpointClient(standby);
         this.schemas = new RegistryCopier(source, target);
-        this.tails = new OpenTails(partition -> LogTail.of(client, partition));
+        this.tails = new OpenTails(partition -> LogTail.of(client, partition), OpenTails.BYTES_MAX);
     }
 
     @Override
@@ -76,7 +81,9 @@ final class MillracePrimary implements Primary, RecordSource {
     }
 
     /**
-     * While a partition has no leader, each pause would last until its limit. Commits are therefore not paused then.
+     * Takes a checkpoint, and avoids commit pauses that are likely to be useless. While a partition has no leader, each
+     * checkpoint would pause the primary's commits until the time limit, and then fail. At the start and after a
+     * failure, this method therefore first takes a checkpoint without a pause. It pauses only if that one succeeds.
      */
     @Override
     public Checkpoint takeCheckpoint() {
@@ -91,34 +98,45 @@ final class MillracePrimary implements Primary, RecordSource {
         }
         long startedMillis = Tasks.nowMillis();
         wasAvailable = false;
-        Checkpoint checkpoint = source.take(COMMIT_PAUSE_MAX);
+        Checkpoint checkpoint = source.take(COMMIT_PAUSE_MAX, store.get(PartialCheckpoint.COMPLETE_VERSION));
         pauseFailure = checkpoint.getUnavailableList();
         wasAvailable = pauseFailure.isEmpty();
-        // Some faults, such as a marker that cannot be written, fail only a checkpoint with a pause, and do so each
-        // time.
+        // The probe above does not detect faults that fail only a checkpoint with a pause, such as a marker that cannot
+        // be written. From the second failure in a row on, the next pause therefore waits for a multiple of the time
+        // that the previous failure took.
         nextPauseMillis = Tasks.nowMillis() + StandbySession.WAIT_FACTOR * failedMillis;
         failedMillis = wasAvailable ? 0 : Tasks.nowMillis() - startedMillis;
         return checkpoint;
     }
 
     @Override
-    public Checkpoint copyAhead(Checkpoint checkpoint, Checkpoint own, Set<String> topics, List<String> problems) {
+    public Checkpoint readLogs() {
+        return source.readLogs();
+    }
+
+    @Override
+    public Checkpoint copyAhead(
+            Checkpoint checkpoint, Checkpoint standbyState, Set<String> topics, List<String> problems) {
         ifChanged(
-                StateItem.Kind.SECURITY, checkpoint, own, problems, new SecurityCopier(standby, store, problems)::copy);
+                StateItem.Kind.SECURITY,
+                checkpoint,
+                standbyState,
+                problems,
+                new SecurityCopier(standby, store, problems)::copy);
         if (checkpoint.getUnavailableCount() > 0) {
             return checkpoint;
         }
-        Checkpoints.requireAvailable(own);
+        Checkpoints.requireAvailable(standbyState);
         ifChanged(
                 StateItem.Kind.SCHEMAS,
                 checkpoint,
-                own,
+                standbyState,
                 problems,
                 (wanted, current) -> problems.addAll(schemas.copy()));
         Set<String> withDeliveries = ConcurrentHashMap.newKeySet();
         Set<String> refusals = ConcurrentHashMap.newKeySet();
         Tasks.inParallel(
-                ScheduledMessages.changedIn(checkpoint, own),
+                ScheduledMessages.changedIn(checkpoint, standbyState),
                 request -> Tasks.unlessRefused("scheduled messages", refusals, () -> {
                     String topic = ScheduledMessages.topicOf(request);
                     if (topics.contains(topic)
@@ -139,11 +157,11 @@ final class MillracePrimary implements Primary, RecordSource {
     private void ifChanged(
             StateItem.Kind kind,
             Checkpoint checkpoint,
-            Checkpoint own,
+            Checkpoint standbyState,
             List<String> problems,
             BiConsumer<StateItem, StateItem> copy) {
         StateItem wanted = Checkpoints.itemsOf(checkpoint, kind).getOrDefault("", StateItem.getDefaultInstance());
-        StateItem current = Checkpoints.itemsOf(own, kind).getOrDefault("", StateItem.getDefaultInstance());
+        StateItem current = Checkpoints.itemsOf(standbyState, kind).getOrDefault("", StateItem.getDefaultInstance());
         List<Long> versions = List.of(wanted.getVersion(), current.getVersion());
         if (!versions.equals(comparedVersions.get(kind))) {
             int problemsBefore = problems.size();
@@ -157,7 +175,10 @@ final class MillracePrimary implements Primary, RecordSource {
         return tails.addTo(checkpoint, copiedEnd);
     }
 
-    /** A super user sees all topics, and the checkpoint has read them linearizably. */
+    /**
+     * Always returns true. The copier is a super user, so no ACL hides a topic from it, and a checkpoint reads the
+     * topics linearizably. A topic that a checkpoint lacks was therefore deleted.
+     */
     @Override
     public boolean isDeleted(String topic, String id) {
         return true;
@@ -174,13 +195,19 @@ final class MillracePrimary implements Primary, RecordSource {
         Iterable<StoredRecord> records = Iterables.concat(Lists.transform(batches, RecordBatch::records));
         boolean isCompacted = Checkpoints.isCompacted(partition.topic())
                 && isCompacted(partition, endOfConsecutive(all, offset), next);
-        return new Chunk(records, next, isCompacted, importer -> {
+        return new Chunk(records, next, isCompacted, (importer, saved) -> {
             schemas.copySchemasOf(records); // After a failover, no record may lack its schema.
-            importer.appendBatches(offset, Lists.transform(batches, RecordBatch::bytes), next);
+            // Compaction keeps the base offset of a batch, so a saved batch replaces what is left of it.
+            Map<Long, Bytes> merged = new TreeMap<>();
+            Iterables.concat(batches, saved).forEach(it -> merged.put(it.baseOffset(), it.bytes()));
+            importer.appendBatches(offset, List.copyOf(merged.values()), next);
         });
     }
 
-    /** A committed read also omits aborted records. Only if an uncommitted read lacks an offset too, it was removed. */
+    /**
+     * Returns whether compaction has removed an offset of the range. A committed read cannot show that, because it also
+     * omits aborted records. This method therefore reads the range again, including uncommitted records.
+     */
     private boolean isCompacted(Partition partition, long from, long until) {
         for (long position = from; position < until; ) {
             long end = endOfConsecutive(
@@ -197,6 +224,7 @@ final class MillracePrimary implements Primary, RecordSource {
         return false;
     }
 
+    /** Returns the offset up to which the batches have no missing offset, starting at {@code from}. */
     private static long endOfConsecutive(List<RecordBatch> batches, long from) {
         long end = from;
         for (RecordBatch batch : batches) {
@@ -217,7 +245,8 @@ final class MillracePrimary implements Primary, RecordSource {
             batches.forEach(RecordBatch::validateStored);
             return batches;
         } catch (MillraceException e) {
-            // An error does not name the topic's id, so it can also come from a new topic with the same name.
+            // OFFSET_OUT_OF_RANGE can also come from a new topic with the same name. Check the id, so that the copy of
+            // the old topic does not skip to the log start offset of the new one.
             if (e.errorCode() != ErrorCode.OFFSET_OUT_OF_RANGE
                     || !Long.toString(client.admin()
                                     .describeTopic(partition.name().topic())

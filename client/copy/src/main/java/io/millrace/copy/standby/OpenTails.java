@@ -26,17 +26,27 @@ import java.util.function.Function;
 import java.util.function.ToLongFunction;
 
 /**
- * The records behind open transactions. A copy has only committed records, so it stops at the first open transaction of
- * its partition. One long transaction would then hold back the checkpoints of the whole cluster. Instead, a checkpoint
- * carries the committed batches behind it, and a failover appends them. Not thread-safe.
+ * The reader of the committed records that follow an open transaction in their partition. These records are the
+ * <em>tail</em> of the log. Not thread-safe.
+ *
+ * <p>The copier reads with {@code read_committed}, so the copy of a partition stops at its first open transaction. One
+ * long transaction would then keep every checkpoint of the cluster incomplete. Instead, the copier stores the tails
+ * inside the checkpoint, and a failover appends them to the copies.
  */
 final class OpenTails {
-    /** With more, checkpoints wait until the transaction ends. */
+    /**
+     * The limit for the sum of all tails of a checkpoint. Above it, the checkpoint waits for the transactions to end,
+     * and their partitions can become stuck.
+     */
     static final long BYTES_MAX = 8 << 20;
 
     /** The batches of a log from the end of its copy on. */
     private record Tail(String topicId, long from, Log log, List<RecordBatch> batches) {
-        /** Returns the offset below which a later checkpoint has the same batches. */
+        /**
+         * Returns the offset below which this tail can be reused for a later checkpoint. If a transaction has ended
+         * since, its records may now belong to the tail, so the log must be read again from that transaction's first
+         * offset.
+         */
         long validUntil(Log later) {
             return log.getOpenTransactionsMap().entrySet().stream()
                     .filter(open -> later.getOpenTransactionsOrDefault(open.getKey(), -1) != open.getValue())
@@ -46,20 +56,22 @@ final class OpenTails {
     }
 
     private final Function<Partition, LogTail> reader;
+    private final long bytesMax;
 
     /** The latest tails, so that a long transaction is not read again for each checkpoint. */
     private Map<TopicPartition, Tail> known = Map.of();
 
-    /** The copied ends at which the tails were too large. */
+    /** The ends of the copies when the tails were last too large. They are not read again until one of these moves. */
     private Map<TopicPartition, Long> tooLargeAt = Map.of();
 
-    OpenTails(Function<Partition, LogTail> reader) {
+    OpenTails(Function<Partition, LogTail> reader, long bytesMax) {
         this.reader = reader;
+        this.bytesMax = bytesMax;
     }
 
     /**
-     * Returns empty if a copy lacks stable records too, or if the tails are too large. After a success, it accepts only
-     * later checkpoints.
+     * Returns the checkpoint with its tails. Returns empty if a copy has not reached its last stable offset, or if the
+     * tails are too large.
      */
     Optional<Checkpoint> addTo(Checkpoint checkpoint, ToLongFunction<Partition> copiedEnd) {
         List<Partition> behind = new ArrayList<>();
@@ -81,7 +93,7 @@ final class OpenTails {
         try {
             Tasks.inParallel(behind, it -> tails.put(it.name(), read(it, ends.getOrDefault(it.name(), 0L), bytes)));
         } catch (StaleCheckpointException e) {
-            tooLargeAt = bytes.get() > BYTES_MAX ? ends : Map.of();
+            tooLargeAt = bytes.get() > bytesMax ? ends : Map.of();
             return Optional.empty();
         }
         known = tails;
@@ -99,13 +111,14 @@ final class OpenTails {
     private Tail read(Partition partition, long from, AtomicLong bytes) {
         List<RecordBatch> batches = new ArrayList<>();
         Consumer<RecordBatch> add = batch -> {
-            if (bytes.addAndGet(batch.sizeInBytes()) > BYTES_MAX) {
+            if (bytes.addAndGet(batch.sizeInBytes()) > bytesMax) {
                 throw new StaleCheckpointException("too many records are behind open transactions");
             }
             batches.add(batch);
         };
         Optional<Tail> earlier = Optional.ofNullable(known.get(partition.name()))
-                .filter(it -> it.topicId().equals(partition.topic().getId()) && it.from() <= from);
+                .filter(it -> it.topicId().equals(partition.topic().getId()) && it.from() <= from)
+                .filter(it -> it.log().getTransactionsEnd() <= partition.log().getTransactionsEnd());
         long reusedEnd =
                 Math.max(from, earlier.map(it -> it.validUntil(partition.log())).orElse(from));
         earlier.ifPresent(it -> it.batches().stream()

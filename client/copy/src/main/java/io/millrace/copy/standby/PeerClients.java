@@ -25,7 +25,10 @@ import org.apache.kafka.common.security.ssl.DefaultSslEngineFactory;
 
 /** The factory of clients for the other cluster of a pair. It reads the same properties as Kafka's client. */
 public final class PeerClients {
-    /** Kafka closes every gRPC connection, so this is how long its detection is delayed. */
+    /**
+     * How long {@link #connect} tries Millrace's protocol before it tries Kafka's. A Kafka closes every gRPC
+     * connection, which looks like an outage, so each connection to a Kafka is delayed by this time.
+     */
     private static final long FIRST_CONTACT_MILLIS = 1_000;
 
     private PeerClients() {}
@@ -143,7 +146,10 @@ public final class PeerClients {
         }
     }
 
-    /** The usual advice for these errors names the options for this cluster, which would mislead. */
+    /**
+     * Converts a permanent failure into one whose advice names {@code --from} and {@code --from-config}. The CLI's
+     * usual advice names the options for this cluster, which would mislead.
+     */
     private static RuntimeException explain(String addresses, Throwable failure) {
         String advice = "check --from and --from-config";
         if (failure instanceof MillraceException error) {

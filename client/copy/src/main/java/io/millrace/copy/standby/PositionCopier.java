@@ -22,29 +22,30 @@ import java.util.Objects;
 import java.util.stream.IntStream;
 
 /**
- * The application of a checkpoint's consumer groups, share groups and routes to a standby. It writes the differences
- * from the standby's actual state, so a repetition also repairs an application that a crash has interrupted.
+ * The writer of a checkpoint's consumer groups, share groups and routes to a standby. It compares them with the
+ * standby's actual state, and writes the differences. If a crash interrupts it, the next call therefore writes the
+ * rest.
  */
 record PositionCopier(CheckpointClient target, CopierStore store) {
     private static final String GROUP_KEY = "group ";
 
-    /** With the longest metadata, a request has about 1 MiB. */
+    /** A request has about 1 MiB if each of this many offsets has the longest possible metadata string. */
     private static final int OFFSETS_PER_WRITE = 250;
 
     /**
      * Returns what was refused or is damaged, and throws on an outage.
      *
-     * @param own the current state of the standby
+     * @param standbyState the current state of the standby
      */
-    List<String> apply(Checkpoint checkpoint, Checkpoint own) {
-        Checkpoints.requireAvailable(own);
+    List<String> apply(Checkpoint checkpoint, Checkpoint standbyState) {
+        Checkpoints.requireAvailable(standbyState);
         StateFilter filter =
                 new StateFilter(Checkpoints.endsOf(checkpoint.getTopicsList()), true, false, warning -> {});
         List<String> problems = Collections.synchronizedList(new ArrayList<>());
         List<StateItem> deletions = new ArrayList<>();
         List<List<StateItem>> changes = new ArrayList<>();
         for (StateItem.Kind kind : List.of(StateItem.Kind.GROUP, StateItem.Kind.SHARE_GROUP, StateItem.Kind.ROUTE)) {
-            Map<String, StateItem> remaining = new HashMap<>(Checkpoints.itemsOf(own, kind));
+            Map<String, StateItem> remaining = new HashMap<>(Checkpoints.itemsOf(standbyState, kind));
             for (StateItem item : Checkpoints.itemsOf(checkpoint, kind).values()) {
                 StateItem current =
                         Objects.requireNonNullElse(remaining.remove(item.getName()), StateItem.getDefaultInstance());
@@ -67,7 +68,8 @@ record PositionCopier(CheckpointClient target, CopierStore store) {
                             .toList());
                 }
             }
-            // The consumers of the standby can have groups of their own.
+            // Delete what the checkpoint lacks. Consumers that read from the standby can have groups of their own, so a
+            // consumer group is deleted only if the copier store marks it as a copy.
             remaining.values().stream()
                     .filter(it -> kind != StateItem.Kind.GROUP
                             || !store.get(GROUP_KEY + it.getName()).isEmpty())

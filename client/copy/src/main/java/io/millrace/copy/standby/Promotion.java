@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/** A planned switch, and its undoing. */
+/** The commands {@code standby promote}, which is a planned switch, and {@code standby resume}, which undoes one. */
 public record Promotion(ClusterPair pair, boolean dryRun) {
     static final String IS_PRIMARY = "this cluster is the primary; point the clients at it";
 

@@ -20,7 +20,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The copy of the schema registry. It always reads the primary's current state. Thread-safe. */
+/**
+ * The copier of the schema registry. It copies the primary's current state, and not the state at a checkpoint.
+ * Thread-safe.
+ */
 final class RegistryCopier {
     private static final int PASSES_MAX = 3;
     private static final int GUIDS_MAX = 100_000;
@@ -28,7 +31,10 @@ final class RegistryCopier {
     private final CheckpointClient source;
     private final CheckpointClient target;
 
-    /** The GUIDs that records have named before a copy. Unlike an id, a GUID does not appear in data by accident. */
+    /**
+     * The schema GUIDs in records for which the registry has already been checked. Numeric ids are not remembered in
+     * this way: ordinary data can look like an id by accident, and a real schema can get that id later.
+     */
     private final Set<SchemaId> checkedGuids = ConcurrentHashMap.newKeySet();
 
     private volatile Set<String> copiedKeys = Set.of();
@@ -42,7 +48,11 @@ final class RegistryCopier {
         this.target = target;
     }
 
-    /** Problems are left to the next round, because a full registry must not stop the records. */
+    /**
+     * Copies the registry if the records may use a schema that the standby lacks. If the standby refuses a schema, for
+     * example because its registry is full, the records must still be copied. This method therefore ignores such
+     * problems, and the call of {@link #copy} at the next checkpoint reports them.
+     */
     void copySchemasOf(Iterable<StoredRecord> records) {
         List<SchemaId> unknown = Streams.stream(records)
                 .flatMap(record -> WireFormat.idsOf(record).stream())
@@ -57,7 +67,10 @@ final class RegistryCopier {
         unknown.stream().filter(id -> id.guid() != null).forEach(checkedGuids::add);
     }
 
-    /** Returns the problems. A pass is repeated, because a subject can gain a schema while it runs. */
+    /**
+     * Copies the differences, and returns the problems. If a subject gains a new schema during a pass, the standby can
+     * refuse that subject, because it lacks the schema. A pass with problems is therefore repeated.
+     */
     synchronized List<String> copy() {
         List<StateItem> versions = List.of(versionOf(source), versionOf(target));
         List<String> problems = List.of();

@@ -34,13 +34,19 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * One copy of the users, ACLs, revocations and quotas. The standby keeps its own super users, so that its operators are
- * not locked out, and its own revocations, which can name the certificates of its brokers.
+ * One pass that copies the users, ACLs, certificate revocations and quotas. The standby keeps the super users that were
+ * created in it, so that its operators are not locked out. It also keeps its own revocations, which can name the
+ * certificates of its brokers.
  */
 record SecurityCopier(MillraceClient target, CopierStore store, List<String> problems) {
     private static final int ACLS_PER_REQUEST = 1_000;
     private static final Quota REMOVE_LIMITS = new Quota(
-            OptionalLong.of(0), OptionalLong.of(0), OptionalInt.of(0), OptionalDouble.of(0), OptionalDouble.of(0));
+            OptionalLong.of(0),
+            OptionalLong.of(0),
+            OptionalInt.of(0),
+            OptionalDouble.of(0),
+            OptionalDouble.of(0),
+            OptionalLong.of(0));
 
     void copy(StateItem source, StateItem standby) {
         Map<String, StateEntry> wanted = byKey(source);
@@ -74,7 +80,10 @@ record SecurityCopier(MillraceClient target, CopierStore store, List<String> pro
         });
     }
 
-    /** Denials come first and go last, so no step allows what both the old and the new rules forbid. */
+    /**
+     * Adds DENY rules before ALLOW rules, and removes them after ALLOW rules. No intermediate state then allows a
+     * request that both the old and the new rules forbid.
+     */
     private void copyAcls(Set<Acl> wanted, Set<Acl> current) {
         Comparator<Acl> denialsLast = Comparator.comparing(acl -> acl.permission() == Acl.Permission.DENY);
         var added = wanted.stream().filter(acl -> !current.contains(acl)).sorted(denialsLast.reversed());
@@ -87,6 +96,7 @@ record SecurityCopier(MillraceClient target, CopierStore store, List<String> pro
         }
     }
 
+    /** Returns whether the entry is a super user or a revocation that was created in the standby, and not copied. */
     private boolean isOwn(String key, StateEntry entry) {
         return !entry.hasQuota() && store.get(key).isEmpty() && (entry.hasRevocation() || isSuperUser(entry.getUser()));
     }
@@ -123,7 +133,11 @@ record SecurityCopier(MillraceClient target, CopierStore store, List<String> pro
         store.put(List.of(key), "");
     }
 
-    /** A broker with old metadata would let a paused copier undo the changes of a new primary. */
+    /**
+     * Makes a change after it has checked, with a linearizable read, that the cluster is still a standby. A copier can
+     * be paused, and continue after its cluster has become the primary. A broker with old metadata would then accept
+     * its requests, which would undo the changes that were made in the new primary.
+     */
     private void change(String what, Runnable change) {
         if (target.standby().describe().role().kind() != ClusterRole.Kind.STANDBY) {
             throw new MillraceException(ErrorCode.ROLE_CHANGED, "the cluster is no longer a standby", Map.of());

@@ -6,32 +6,33 @@ import io.millrace.client.MillraceClient;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.CopyListener;
 import io.millrace.copy.Tasks;
-import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.checkpoint.Checkpoints;
 import io.millrace.copy.checkpoint.Checkpoints.Partition;
 import io.millrace.copy.checkpoint.ScheduledMessages;
 import io.millrace.copy.checkpoint.StaleCheckpointException;
 import io.millrace.copy.log.CopierStore;
-import io.millrace.copy.log.RecordCopier;
 import io.millrace.copy.mirror.KafkaCluster;
 import io.millrace.copy.mirror.SourceOptions;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.ClusterRole.Peer;
 import io.millrace.protocol.standby.CopierReport;
 import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.protocol.v1.Checkpoint.Log;
 import io.millrace.protocol.v1.Checkpoint.Topic;
-import io.millrace.protocol.v1.OffsetGap;
 import io.millrace.protocol.v1.StateItem;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashSet;
 import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
@@ -39,7 +40,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The work of one copier (docs/design/recovery.md#checkpoints). Records are copied continuously. About every second,
+ * The work of one copier (docs/design/recovery.md#the-copier). Records are copied continuously. About every second,
  * the session takes a checkpoint of the primary, which is complete once the copies have all its records:
  *
  * <pre>
@@ -50,107 +51,163 @@ import org.jspecify.annotations.Nullable;
  * thread-safe.
  */
 final class StandbySession implements AutoCloseable {
-    /** The benchmark raises it, to compare with a copier that takes no checkpoints. */
+    /**
+     * The shortest time between the starts of two checkpoints. The system property is only for a benchmark, which
+     * compares with a copier that takes no checkpoints.
+     */
     private static final long INTERVAL_MILLIS = Long.getLong("millrace.standby.checkpoint-interval-ms", 700);
 
-    /** The copier waits this many times as long as a checkpoint takes, which limits the share of paused commits. */
+    /**
+     * After a checkpoint, the copier waits this many times as long as the checkpoint took. That limits the fraction of
+     * the time in which the primary's commits are paused.
+     */
     static final int WAIT_FACTOR = 4;
 
     private static final int PENDING_MAX = 8;
+    private static final int STUCK_NAMES_MAX = 20;
     private static final int CATCH_UP_ROUNDS_MAX = 10;
     private static final long CAUGHT_UP_MILLIS = 2_000;
     private static final long REPORT_MILLIS = 5_000;
 
     /**
-     * A checkpoint that waits for its records.
+     * A checkpoint that waits until its records are copied.
      *
-     * @param finishedMessages the scheduled messages that the standby had at that time, and the primary no longer had
-     * @param finishedTopics the identities of the topics that were copied, and that the primary has deleted since
+     * @param finishedMessages the scheduled messages that the standby still had when the checkpoint was taken, but that
+     *     the primary had finished. They are removed from the standby only when their delivered records are copied.
+     * @param finishedTopics the topics that the primary has deleted since the checkpoint, after the standby had copied
+     *     all their records up to it. The values are those of {@link #identityOf}.
+     * @param isOvertaken whether a partial checkpoint has been stored that is at least as new as this one
      */
     private record Pending(
-            long startedMillis, Checkpoint checkpoint, List<StateItem> finishedMessages, Set<String> finishedTopics) {}
+            long startedMillis,
+            Checkpoint checkpoint,
+            MissedRecords.Watch missed,
+            List<StateItem> finishedMessages,
+            Set<String> finishedTopics,
+            boolean isOvertaken) {
+        /**
+         * Returns whether the primary has removed records that this checkpoint needs before they were copied. That does
+         * not matter if the primary is a Kafka, because a failover then discards no records.
+         */
+        boolean lacksRecords() {
+            return checkpoint.getAtomic() && missed.affects(checkpoint);
+        }
 
-    private final CopierLease lease;
+        Pending with(Checkpoint completed) {
+            return new Pending(startedMillis, completed, missed, finishedMessages, finishedTopics, isOvertaken);
+        }
+
+        Pending overtaken() {
+            return new Pending(startedMillis, checkpoint, missed, finishedMessages, finishedTopics, true);
+        }
+    }
+
+    private final ClusterRole role;
+    private final CopyProgress progress;
     private final Primary primary;
-    private final CheckpointClient standby;
-    private final CopierStore store;
-    private final StandbyTopics topics;
-    private final RecordCopier records;
+    private final CopyTarget standby;
+    private final MissedRecords missed;
+    private final LongSupplier clock;
     private final Duration timeout;
-    private final CopyListener listener;
+    private final StuckPartitions stuckPartitions = new StuckPartitions();
 
-    /** Oldest first. If it is full, the newest is replaced, so that the older ones complete even with a long lag. */
+    /**
+     * The checkpoints that wait for their records, oldest first. When the list is full, a new checkpoint replaces the
+     * newest one. If it replaced the oldest, a copier with a long lag would never complete any.
+     */
     private final List<Pending> pending = new ArrayList<>();
 
     private Checkpoint latest = Checkpoint.getDefaultInstance();
-    private long latestWallMillis;
+    private long latestStartedMillis;
+    private final ShareGroupPacer pacer = new ShareGroupPacer();
+
     /** The topics of the checkpoint that was applied last. */
     private List<Topic> applied = List.of();
-    /** How many checkpoints in a row lacked records that the primary had already removed. */
+    /** How many checkpoints in a row were dropped, because the primary had removed records or topics that they need. */
     private int droppedCheckpoints;
 
     /** The topics of {@link #latest} whose records are being copied. */
     private List<Topic> copied = List.of();
 
-    /** The id of each copy's source, by name. */
+    /** The latest result of {@link CopyTarget#sourceIds}. */
     private Map<String, String> sourceIds = Map.of();
 
-    /** The standby's state, or null if a checkpoint has been applied since it was read. */
-    private @Nullable Checkpoint own;
+    /** The standby's state as {@link #take} has read it, or null if a checkpoint has been applied since. */
+    private @Nullable Checkpoint standbyState;
 
+    /**
+     * @param missed receives the records that the copies of {@code standby} skip
+     * @param clock returns monotonic milliseconds
+     */
     StandbySession(
+            ClusterRole role,
+            CopyProgress progress,
+            Primary primary,
+            CopyTarget standby,
+            MissedRecords missed,
+            LongSupplier clock,
+            Duration timeout) {
+        this.role = role;
+        this.progress = progress;
+        this.primary = primary;
+        this.standby = standby;
+        this.missed = missed;
+        this.clock = clock;
+        this.timeout = timeout;
+        CheckpointStore.read(role.epoch(), standby.entries()).ifPresent(missed::saveTails);
+        if (!CheckpointStore.isExpected(standby.entries())) {
+            standby.updateStore(() -> CheckpointStore.none(role.epoch()));
+        }
+    }
+
+    /** Returns a session that copies into a running standby. */
+    static StandbySession open(
             CopierLease lease,
             Primary primary,
-            MillraceClient target,
+            MillraceClient client,
             CopierStore store,
             SourceOptions options,
             CopyListener listener) {
-        this.lease = lease;
-        this.primary = primary;
-        this.standby = new CheckpointClient(target);
-        this.store = store;
-        this.timeout = options.timeout();
-        this.listener = listener;
-        this.topics = new StandbyTopics(
-                target, lease.role, store, options.replicationFactor(), primary.hasAtomicCheckpoints(), listener);
-        this.records = new RecordCopier(primary.records(), target, topics, timeout);
-        if (!CheckpointStore.isExpected(store.entries())) {
-            store.update(() -> CheckpointStore.none(lease.role.epoch()));
-        }
-        lease.progress.setLags(records::lags);
+        var missed = new MissedRecords();
+        var target = new ConnectedTarget(lease, primary, client, store, missed, options, listener);
+        return new StandbySession(
+                lease.role, lease.progress, primary, target, missed, Tasks::nowMillis, options.timeout());
     }
 
-    /** Deletes a copy, so that it is copied again. The stored checkpoint needs its records, and is given up first. */
+    /** Deletes a copy, so that it is copied again. The stored checkpoint is removed first, because it needs that copy. */
     void recopy(String topic) {
-        if (topics.sourceIds().containsKey(topic)) {
-            store.update(() -> CheckpointStore.none(lease.role.epoch()));
-            topics.delete(topic);
+        if (standby.sourceIds().containsKey(topic)) {
+            standby.updateStore(() -> CheckpointStore.none(role.epoch()));
+            standby.deleteTopic(topic);
         }
     }
 
     /** Copies until the lease is lost. */
-    void follow() {
-        for (long reportedMillis = Tasks.nowMillis(); !lease.isLost(); ) {
-            long startedMillis = Tasks.nowMillis();
+    void follow(CopierLease lease, CopyListener listener) {
+        for (long reportedMillis = clock.getAsLong(); !lease.isLost(); ) {
+            long startedMillis = clock.getAsLong();
             long previousDuration = latest.getDurationMillis();
             lease.attempt("cannot take a checkpoint", this::take);
-            // The shorter of two durations counts, so that one slow checkpoint does not delay the next.
+            // Use the shorter of the last two durations, so that one slow checkpoint does not delay the next one.
             long restMillis = latest.getUnavailableCount() > 0
                     ? 0
                     : WAIT_FACTOR * Math.min(previousDuration, latest.getDurationMillis());
-            long dueMillis = Math.max(startedMillis + INTERVAL_MILLIS, Tasks.nowMillis() + restMillis);
+            long dueMillis = Math.max(startedMillis + INTERVAL_MILLIS, clock.getAsLong() + restMillis);
             do {
                 Tasks.sleep(20);
-                boolean isNextDue = Tasks.nowMillis() >= dueMillis;
-                lease.attemptIfPresent("cannot apply a checkpoint", () -> pollComplete(isNextDue)
-                        .map(this::apply));
+                boolean isNextDue = clock.getAsLong() >= dueMillis;
+                lease.attemptIfPresent("cannot apply a checkpoint", () -> {
+                    Optional<List<String>> problems = applyNewestComplete(isNextDue);
+                    problems.ifPresent(it -> lease.reportNow());
+                    return problems;
+                });
                 if (isNextDue) {
                     break;
                 }
             } while (!lease.isLost());
             lease.attempt("records", this::recordProblems);
-            if (Tasks.nowMillis() - reportedMillis >= REPORT_MILLIS) {
-                reportedMillis = Tasks.nowMillis();
+            if (clock.getAsLong() - reportedMillis >= REPORT_MILLIS) {
+                reportedMillis = clock.getAsLong();
                 listener.onResult(
                         CopyListener.count(Checkpoints.partitionsOf(copied).size(), "partition") + ", lag "
                                 + lease.report().lagRecords());
@@ -159,16 +216,17 @@ final class StandbySession implements AutoCloseable {
     }
 
     private List<String> recordProblems() {
-        List<String> problems = new ArrayList<>(records.failures().keySet());
-        problems.addAll(topics.doubts());
+        List<String> problems = new ArrayList<>(standby.failures());
+        problems.addAll(standby.doubts());
         if (droppedCheckpoints > PENDING_MAX) {
             problems.add(
-                    "no checkpoint completes, because the primary deletes or compacts records before they are copied");
+                    "no checkpoint completes, because the primary deletes or compacts records before they are copied,"
+                            + " or deletes their topics");
         }
         if (!pending.isEmpty()
-                && Tasks.nowMillis() - pending.get(0).startedMillis() > CopierReport.SILENCE_MILLIS_MAX) {
+                && clock.getAsLong() - pending.get(0).startedMillis() > CopierReport.SILENCE_MILLIS_MAX) {
             Checkpoints.partitionsOf(pending.get(0).checkpoint().getTopicsList()).stream()
-                    .filter(it -> records.positionOf(it) == it.log().getLastStable()
+                    .filter(it -> standby.positionOf(it) == it.log().getLastStable()
                             && it.log().getLastStable() < it.log().getEnd())
                     .forEach(it -> problems.add(
                             "an open transaction in " + it.name() + " holds back the checkpoint; end or abort it"));
@@ -176,30 +234,40 @@ final class StandbySession implements AutoCloseable {
         return problems;
     }
 
-    /** Takes a checkpoint, and copies what does not have to wait for it. Returns the problems. */
+    /**
+     * Takes a checkpoint, and adds it to {@link #pending}. It also copies what need not wait for the checkpoint's
+     * records: topics, settings, schemas, access rules and scheduled messages. Returns the problems.
+     */
     List<String> take() {
-        long startedMillis = Tasks.nowMillis();
-        long wallMillis = System.currentTimeMillis();
+        long startedMillis = clock.getAsLong();
+        // The watch needs log start offsets from before the checkpoint, and those of the previous checkpoint are
+        // usually good enough. But an application that deletes each finished record moves the log starts all the time.
+        // Every checkpoint would then seem to need the records that were deleted since the previous one. If records
+        // were missed, the log starts are therefore read again.
+        Checkpoint earlier = primary.hasAtomicCheckpoints() && missed.hasNew() ? primary.readLogs() : latest;
+        MissedRecords.Watch watch =
+                missed.watch(earlier, pending.stream().map(Pending::missed).toList());
         Checkpoint checkpoint = checked(primary.takeCheckpoint());
-        lease.progress.onContact(startedMillis);
-        if (latestWallMillis > 0) {
-            topics.updateSyncedTimes(copied, latestWallMillis, records);
+        progress.onContact(startedMillis);
+        if (!latest.getClusterId().isEmpty()) {
+            standby.updateSyncedTimes(copied, clock.getAsLong() - latestStartedMillis);
         }
         latest = checkpoint;
-        latestWallMillis = wallMillis;
+        latestStartedMillis = startedMillis;
 
         List<String> problems = new ArrayList<>();
         Checkpoint state = standby.readState();
-        own = state;
-        copied = topics.prepare(checkpoint, state, problems);
-        sourceIds = topics.sourceIds();
+        standbyState = state;
+        copied = standby.prepareTopics(checkpoint, state, problems);
+        sourceIds = standby.sourceIds();
         dropCheckpointsThatNeedDeletedTopics();
-        records.update(copied);
-        compareNewGaps(state);
+        standby.copyRecords(copied);
+        standby.compareNewGaps(copied, state);
         Checkpoint extended = primary.copyAhead(
                 checkpoint, state, copied.stream().map(Topic::getName).collect(Collectors.toSet()), problems);
         problems.addAll(extended.getUnavailableList());
         if (checkpoint.getUnavailableCount() == 0) {
+            stuckPartitions.onCheckpoint(checkpoint, standby::positionOf);
             Checkpoint awaited = extended.getUnavailableCount() == 0
                     ? extended
                     : checkpoint.toBuilder()
@@ -207,31 +275,22 @@ final class StandbySession implements AutoCloseable {
                             .build();
             pending.subList(Math.min(pending.size(), PENDING_MAX - 1), pending.size())
                     .clear();
-            pending.add(
-                    new Pending(startedMillis, awaited, ScheduledMessages.onlyIn(state, checkpoint), new HashSet<>()));
+            pending.add(new Pending(
+                    startedMillis,
+                    awaited,
+                    watch,
+                    ScheduledMessages.onlyIn(state, checkpoint),
+                    new HashSet<>(),
+                    /* isOvertaken= */ false));
         }
         return problems;
     }
 
     /**
-     * Checks whether the standby has records in the primary's offset gaps. It skips the gaps that a complete checkpoint
-     * has already stored in the standby, because those were checked before.
+     * Handles the topics that the primary has deleted since a pending checkpoint was taken. If the standby has all
+     * their records up to that checkpoint, the checkpoint stops waiting for them. Otherwise it can never become
+     * complete, and is dropped.
      */
-    private void compareNewGaps(Checkpoint standbyState) {
-        Map<String, Topic> existing = Checkpoints.topicsOf(standbyState);
-        for (Topic topic : copied) {
-            Topic copy = existing.get(topic.getName());
-            for (OffsetGap gap : topic.getGapsList()) {
-                boolean isNew = copy != null
-                        && gap.getPartition() < copy.getPartitionsCount()
-                        && !copy.getGapsList().contains(gap);
-                if (isNew) {
-                    records.compareGap(new Partition(topic, gap.getPartition()), gap.getFrom(), gap.getUntil());
-                }
-            }
-        }
-    }
-
     private void dropCheckpointsThatNeedDeletedTopics() {
         Set<String> existing =
                 latest.getTopicsList().stream().map(StandbySession::identityOf).collect(Collectors.toSet());
@@ -254,13 +313,14 @@ final class StandbySession implements AutoCloseable {
                 .allMatch(it -> copiedEnd(waiting, it) >= it.log().getEnd());
     }
 
+    /** Returns the end of a partition's copy, or {@code Long.MAX_VALUE} if the checkpoint must not wait for it. */
     private long copiedEnd(Pending waiting, Partition partition) {
         return isRecreated(partition.topic()) || waiting.finishedTopics().contains(identityOf(partition.topic()))
                 ? Long.MAX_VALUE
-                : records.positionOf(partition);
+                : standby.positionOf(partition);
     }
 
-    /** Before Kafka 2.8, all topics have the same id. */
+    /** Identifies a topic. It includes the name, because all topics of a Kafka before 2.8 have the same id. */
     private static String identityOf(Topic topic) {
         return topic.getName() + " " + topic.getId();
     }
@@ -272,11 +332,11 @@ final class StandbySession implements AutoCloseable {
     private Checkpoint checked(Checkpoint checkpoint) {
         try {
             Switchover.checkSource(
-                    lease.role,
-                    new Peer(checkpoint.getClusterId(), lease.role.peer().address()),
-                    lease.role.withEpoch(checkpoint.getRole().getEpoch()));
+                    role,
+                    new Peer(checkpoint.getClusterId(), role.peer().address()),
+                    role.withEpoch(checkpoint.getRole().getEpoch()));
         } catch (CopyException e) {
-            records.update(List.of());
+            standby.copyRecords(List.of());
             throw e;
         }
         return withTopics(checkpoint, topic -> !topic.getName().equals(CopierStore.TOPIC));
@@ -290,12 +350,89 @@ final class StandbySession implements AutoCloseable {
     }
 
     /**
+     * Applies the newest complete checkpoint. If there is none, it applies a partial checkpoint, made from the newest
+     * one that waits only for stuck partitions. Returns the problems, or empty if nothing was applied.
+     *
+     * @param readsTails whether to stop waiting for open transactions and stuck partitions. If false, a checkpoint is
+     *     applied only if the copies have all its records.
+     */
+    Optional<List<String>> applyNewestComplete(boolean readsTails) {
+        return pollComplete(readsTails).map(this::apply).or(() -> readsTails ? applyPartial() : Optional.empty());
+    }
+
+    private Optional<List<String>> applyPartial() {
+        for (int i = pending.size() - 1; i >= 0 && !pending.get(i).isOvertaken(); i--) {
+            Pending candidate = pending.get(i);
+            Checkpoint next = candidate.checkpoint();
+            List<Partition> stuck = new ArrayList<>();
+            boolean waitsForOthers = false;
+            for (Partition partition : Checkpoints.partitionsOf(next.getTopicsList())) {
+                long end = standby.positionOf(partition);
+                if (end < partition.log().getEnd() && stuckPartitions.isStuck(partition, end)) {
+                    stuck.add(partition);
+                } else {
+                    waitsForOthers |= end < partition.log().getLastStable();
+                }
+            }
+            if (stuck.isEmpty() || waitsForOthers || !next.getAtomic() || next.getUnavailableCount() > 0) {
+                continue;
+            }
+            Set<TopicPartition> names =
+                    stuck.stream().map(Partition::name).collect(Collectors.toCollection(TreeSet::new));
+            Optional<Checkpoint> partial = CheckpointStore.read(role.epoch(), standby.entries())
+                    .filter(stored -> next.getTopicsList().stream().noneMatch(this::isRecreated))
+                    .flatMap(stored -> PartialCheckpoint.of(stored, next, stuck))
+                    .flatMap(it -> primary.withTails(
+                            it,
+                            partition ->
+                                    names.contains(partition.name()) ? Long.MAX_VALUE : standby.positionOf(partition)));
+            partial.ifPresent(missed::saveTails);
+            if (partial.isEmpty() || candidate.lacksRecords()) {
+                return Optional.empty();
+            }
+            // The oldest checkpoint keeps waiting. If long transactions overlap, the partition is stuck again soon
+            // after each advance, and no newer checkpoint would ever complete. Applying the oldest one sets back what
+            // the partial ones have advanced, so that happens only here, where the next partial one follows at once.
+            Pending oldest = pending.get(0);
+            if (oldest.isOvertaken()
+                    && isCopied(oldest, oldest.checkpoint().getTopicsList())
+                    && !oldest.lacksRecords()) {
+                List<String> problems = apply(pending.remove(0));
+                return applyPartial().or(() -> Optional.of(problems));
+            }
+            pending.subList(0, i + 1).clear();
+            pending.add(0, oldest.overtaken());
+            return Optional.of(applyPositionsOnly(partial.get(), names));
+        }
+        return Optional.empty();
+    }
+
+    /** Applies a partial checkpoint. It deletes nothing, because the held groups may have to read their input again. */
+    private List<String> applyPositionsOnly(Checkpoint partial, Set<TopicPartition> stuck) {
+        String names =
+                stuck.stream().limit(STUCK_NAMES_MAX).map(Object::toString).collect(Collectors.joining(", "))
+                        + (stuck.size() > STUCK_NAMES_MAX ? " and others" : "");
+        Checkpoint state = Objects.requireNonNullElseGet(standbyState, standby::readState);
+        standbyState = null;
+        standby.updateStore(() -> Map.of(PartialCheckpoint.STUCK, names));
+        standby.updateStore(() -> CheckpointStore.write(role.epoch(), partial, standby.entries()));
+        List<String> problems =
+                new ArrayList<>(standby.applyPositions(pacer.pace(partial, state, clock.getAsLong()), state));
+        problems.add("checkpoints continue without " + names + ". Only the positions that are committed in unrelated"
+                + " transactions advance; end the open transaction, or repair the copy");
+        return problems;
+    }
+
+    /**
      * Removes and returns the newest checkpoint whose records are copied, and drops the older ones.
      *
      * @param readsTails whether to stop waiting for open transactions
      */
     private Optional<Pending> pollComplete(boolean readsTails) {
-        for (int i = pending.size() - 1; i >= 0; i--) {
+        int before = pending.size();
+        pending.removeIf(Pending::lacksRecords);
+        droppedCheckpoints += before - pending.size();
+        for (int i = pending.size() - 1; i >= 0 && !pending.get(i).isOvertaken(); i--) {
             Pending candidate = pending.get(i);
             Checkpoint checkpoint = candidate.checkpoint();
             Optional<Checkpoint> complete = isCopied(candidate, checkpoint.getTopicsList())
@@ -305,20 +442,20 @@ final class StandbySession implements AutoCloseable {
                             : Optional.empty();
             if (complete.isPresent()) {
                 pending.subList(0, i + 1).clear();
-                boolean mayLackRecords =
-                        checkpoint.getAtomic() && topics.lastMissedRecordsMillis() >= candidate.startedMillis();
-                droppedCheckpoints = mayLackRecords ? droppedCheckpoints + 1 : 0;
-                return complete.filter(it -> !mayLackRecords)
-                        .map(it -> new Pending(
-                                candidate.startedMillis(),
-                                it,
-                                candidate.finishedMessages(),
-                                candidate.finishedTopics()));
+                missed.saveTails(complete.get());
+                // The copies run concurrently, and may have reached their ends by skipping records just now.
+                if (candidate.lacksRecords()) {
+                    droppedCheckpoints++;
+                    return Optional.empty();
+                }
+                droppedCheckpoints = 0;
+                return complete.map(candidate::with);
             }
         }
         return Optional.empty();
     }
 
+    /** Returns whether the standby still has the copy of an earlier topic of the primary with the same name. */
     private boolean isRecreated(Topic topic) {
         return !sourceIds.getOrDefault(topic.getName(), topic.getId()).equals(topic.getId());
     }
@@ -326,49 +463,45 @@ final class StandbySession implements AutoCloseable {
     /** Stores and applies a complete checkpoint, and returns the problems. */
     private List<String> apply(Pending complete) {
         Checkpoint checkpoint = complete.checkpoint();
-        Checkpoint state = Objects.requireNonNullElseGet(own, standby::readState);
-        own = null;
-        List<String> problems = Collections.synchronizedList(new ArrayList<>());
+        Checkpoint state = Objects.requireNonNullElseGet(standbyState, standby::readState);
+        standbyState = null;
+        List<String> problems = new ArrayList<>();
         if (checkpoint.getUnavailableCount() > 0) {
-            // The standby has refused scheduled messages. If it is full, only this makes room for them.
-            removeFinishedMessages(complete, problems);
+            // The standby has refused scheduled messages, so the checkpoint cannot be stored. Its scheduler may be
+            // full. Removing the finished messages frees capacity for the next checkpoint.
+            problems.addAll(standby.removeScheduled(complete.finishedMessages()));
             return problems;
         } else if (checkpoint.getTopicsList().stream().anyMatch(this::isRecreated)) {
-            // All output of the old topic is copied now. Only a later checkpoint can have the records of the new one.
+            // The primary has deleted a topic and created another with the same name. The standby now has all output
+            // that applications produced from the old topic, so the old copy can be deleted. No pending checkpoint can
+            // be stored, because none of them has waited for the records of the new topic.
             pending.clear();
-            checkpoint.getTopicsList().stream().filter(this::isRecreated).forEach(it -> topics.delete(it.getName()));
+            checkpoint.getTopicsList().stream()
+                    .filter(this::isRecreated)
+                    .forEach(it -> standby.deleteTopic(it.getName()));
             return problems;
         }
-        store.update(() -> CheckpointStore.write(lease.role.epoch(), checkpoint, store.entries()));
-        removeFinishedMessages(complete, problems);
-        copyGaps(checkpoint, state);
-        problems.addAll(new PositionCopier(standby, store).apply(checkpoint, state));
-        // A checkpoint reads all logs at once. It can see that an input was deleted, and miss the output that was
-        // written
-        // just before. Only the next checkpoint is certain to have that output.
-        records.trim(applied);
+        standby.updateStore(() -> {
+            Map<String, String> changes =
+                    new LinkedHashMap<>(CheckpointStore.write(role.epoch(), checkpoint, standby.entries()));
+            // These entries are written after the checkpoint. If a crash leaves their old values, that is safe: the
+            // next partial checkpoint holds back more than necessary, and a failover warns without need.
+            changes.put(PartialCheckpoint.COMPLETE_VERSION, checkpoint.getCommitVersion());
+            changes.put(PartialCheckpoint.STUCK, "");
+            return changes;
+        });
+        problems.addAll(standby.removeScheduled(complete.finishedMessages()));
+        standby.copyGaps(checkpoint, state);
+        problems.addAll(standby.applyPositions(pacer.pace(checkpoint, state, clock.getAsLong()), state));
+        // A checkpoint reads the logs one by one. It can see that an application has deleted its input, and yet miss
+        // the output that the application wrote just before. After a failover, that work would be lost. The copies are
+        // therefore trimmed only to the log starts of the previous checkpoint.
+        standby.trim(applied);
         applied = checkpoint.getTopicsList();
         deleteTopics(checkpoint, problems);
-        topics.allowCompaction(checkpoint);
-        lease.onCheckpoint(complete.startedMillis());
+        standby.allowCompaction(checkpoint);
+        progress.onCheckpoint(complete.startedMillis());
         return problems;
-    }
-
-    private void removeFinishedMessages(Pending complete, List<String> problems) {
-        Tasks.inParallel(
-                complete.finishedMessages(),
-                it -> Tasks.unlessRefused(Checkpoints.describe(it), problems, () -> standby.write(it)));
-    }
-
-    private void copyGaps(Checkpoint checkpoint, Checkpoint state) {
-        Map<String, Topic> existing = Checkpoints.topicsOf(state);
-        for (Topic topic : checkpoint.getTopicsList()) {
-            if (!topic.getGapsList()
-                    .equals(existing.getOrDefault(topic.getName(), Topic.getDefaultInstance())
-                            .getGapsList())) {
-                standby.setGaps(topic.getName(), topics.idOf(topic.getName()), topic.getGapsList());
-            }
-        }
     }
 
     /** Deletes the copies of topics that the checkpoint lacks, unless they were created after it. */
@@ -378,26 +511,29 @@ final class StandbySession implements AutoCloseable {
                 .flatMap(it -> it.getTopicsList().stream())
                 .map(StandbySession::identityOf)
                 .collect(Collectors.toSet());
-        topics.sourceIds().forEach((name, id) -> {
+        standby.sourceIds().forEach((name, id) -> {
             if (kept.contains(name + " " + id)) {
                 return;
             }
             if (primary.isDeleted(name, id)) {
-                topics.delete(name);
+                standby.deleteTopic(name);
             } else {
                 problems.add("the source does not list topic '" + name + "'; check --topics");
             }
         });
     }
 
-    /** Copies while the primary still accepts writes, until little is left. Returns the problems. */
+    /**
+     * The first phase of a promotion, while the primary still accepts writes. It copies in rounds until a round is
+     * short, so that the primary is later read-only only briefly. Returns the problems.
+     */
     List<String> catchUp() {
         for (int round = 1; ; round++) {
-            long startedMillis = Tasks.nowMillis();
+            long startedMillis = clock.getAsLong();
             List<String> problems = copyOnce(Log::getLastStable);
             boolean hasAll = latest.getUnavailableCount() == 0 && copied.size() == latest.getTopicsCount();
             if (round == CATCH_UP_ROUNDS_MAX
-                    || (hasAll && round > 1 && Tasks.nowMillis() - startedMillis < CAUGHT_UP_MILLIS)) {
+                    || (hasAll && round > 1 && clock.getAsLong() - startedMillis < CAUGHT_UP_MILLIS)) {
                 refuseIf(!hasAll, "not all topics can be copied: " + String.join("; ", problems));
                 return problems;
             }
@@ -408,22 +544,22 @@ final class StandbySession implements AutoCloseable {
      * Completes a last checkpoint of a primary that no longer changes. Throws if it cannot, and returns other problems.
      */
     List<String> drain() {
-        long startedMillis = Tasks.nowMillis();
+        long startedMillis = clock.getAsLong();
         pending.clear();
         while (true) {
             List<String> problems = copyOnce(Log::getEnd);
-            if (lease.progress.hasCheckpointSince(startedMillis)) {
+            if (progress.hasCheckpointSince(startedMillis)) {
                 refuseIf(
                         Checkpoints.partitionsOf(copied).stream()
                                 .anyMatch(
-                                        it -> records.positionOf(it) != it.log().getEnd()),
+                                        it -> standby.positionOf(it) != it.log().getEnd()),
                         "the primary has accepted further records; stop its producers, and repeat the command");
-                records.trim(applied);
-                records.close();
+                standby.trim(applied);
+                standby.close();
                 return problems;
             }
             refuseIf(
-                    Tasks.nowMillis() - startedMillis > timeout.toMillis(),
+                    clock.getAsLong() - startedMillis > timeout.toMillis(),
                     "cannot complete the last checkpoint: " + String.join("; ", problems));
         }
     }
@@ -438,23 +574,27 @@ final class StandbySession implements AutoCloseable {
         return problems;
     }
 
-    /** Takes a checkpoint, waits until the copies reach an offset of it, and applies it if it is complete. */
+    /**
+     * Takes a checkpoint, waits until each copy has reached the offset that {@code offset} selects from its log, and
+     * applies the checkpoint if it is complete. Returns the problems.
+     */
     List<String> copyOnce(ToLongFunction<Log> offset) {
+        pacer.reset(); // A promotion does not apply the stored checkpoint again, so no share group may stay behind.
         try {
             List<String> problems = take();
-            records.awaitCopied(copied, offset);
-            pollComplete(true).map(this::apply).ifPresent(problems::addAll);
-            problems.addAll(topics.doubts());
+            standby.awaitCopied(copied, offset);
+            applyNewestComplete(true).ifPresent(problems::addAll);
+            problems.addAll(standby.doubts());
             return problems;
         } catch (StaleCheckpointException e) {
             return List.of(String.valueOf(e.getMessage()));
         }
     }
 
-    /** A thread may still be in a call. The next session has another version of the role, which fences it. */
+    /** Does not wait for calls in progress. The next session changes the role's version, so the brokers refuse them. */
     @Override
     public void close() {
-        records.close();
+        standby.close();
         primary.close();
     }
 }

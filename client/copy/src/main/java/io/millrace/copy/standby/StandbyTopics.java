@@ -14,6 +14,7 @@ import io.millrace.copy.log.RecordCopier;
 import io.millrace.copy.log.TopicCopier;
 import io.millrace.copy.mirror.KafkaCluster;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.protocol.v1.Checkpoint.Topic;
@@ -28,18 +29,22 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * The topics of a standby: their creation, settings and deletion, and its rules for the {@link RecordCopier}. Only
- * those rules are thread-safe.
+ * The manager of a standby's topics. It creates, configures and deletes them, and provides the standby's
+ * {@link RecordCopier.Rules}. Only the methods of that interface are thread-safe.
  */
 final class StandbyTopics implements RecordCopier.Rules {
     /** The settings that describe the primary's brokers, or where it has restored a topic from. */
     private static final Pattern NOT_COPIED =
             Pattern.compile("(topic\\.)?(unclean|leader|follower|remote\\.restore)\\..*");
 
-    /** Each move of a partition's checkpoint offset is an entry in its log. */
+    /** A seal that lets compaction advance adds an entry to the partition's log, so such seals are rate-limited. */
     private static final long SEAL_INTERVAL_MILLIS = 10_000;
 
-    /** A copy counts as complete only at a checkpoint, so a shorter retention of tombstones cannot be checked. */
+    /**
+     * The lowest {@code delete.retention.ms} that the check for missed tombstones assumes. The copier learns only at
+     * checkpoints that a copy is up to date. With a lower value, it would report missed tombstones even for a copy
+     * without lag.
+     */
     private static final long TOMBSTONE_MILLIS_MIN = 15_000;
 
     private static final long TOMBSTONE_MILLIS_DEFAULT = 86_400_000;
@@ -49,16 +54,22 @@ final class StandbyTopics implements RecordCopier.Rules {
     private final CopierStore store;
     private final TopicCopier copies;
     private final boolean followsCheckpoints;
+    private final MissedRecords missed;
     private final CopyListener listener;
     private final Map<String, String> uuids = new ConcurrentHashMap<>();
+    /** For each partition that this session has opened, the offset at which its latest seal stops compaction. */
     private final Map<TopicPartition, Long> sealedOffsets = new ConcurrentHashMap<>();
 
     /** For each compacted partition, a wall-clock time at which its copy was complete or empty. */
     private final Map<TopicPartition, Long> syncedMillis = new ConcurrentHashMap<>();
 
+    /**
+     * The ids and partition counts of the standby's topics at the latest {@link #prepare} without problems. While they
+     * are unchanged, {@link #copies} need not be reloaded.
+     */
     private Map<String, List<?>> loadedTopics = Map.of();
+
     private long nextSealMillis = Long.MIN_VALUE;
-    private volatile long lastMissedRecordsMillis = Long.MIN_VALUE;
 
     StandbyTopics(
             MillraceClient client,
@@ -66,12 +77,14 @@ final class StandbyTopics implements RecordCopier.Rules {
             CopierStore store,
             int replicationFactor,
             boolean followsCheckpoints,
+            MissedRecords missed,
             CopyListener listener) {
         this.client = client;
         this.role = role;
         this.store = store;
         this.copies = new TopicCopier(client, store, Lineage.originOf(role), replicationFactor, listener.warningOnce());
         this.followsCheckpoints = followsCheckpoints;
+        this.missed = missed;
         this.listener = listener;
         copies.reload();
     }
@@ -80,10 +93,10 @@ final class StandbyTopics implements RecordCopier.Rules {
      * Copies the defaults and the topics of a checkpoint, and returns the topics whose records can be copied. A topic
      * that was created again is left out until its predecessor is deleted.
      *
-     * @param own the current state of the standby
+     * @param standbyState the current state of the standby
      */
-    List<Topic> prepare(Checkpoint checkpoint, Checkpoint own, List<String> problems) {
-        Map<String, Topic> existing = Checkpoints.topicsOf(own);
+    List<Topic> prepare(Checkpoint checkpoint, Checkpoint standbyState, List<String> problems) {
+        Map<String, Topic> existing = Checkpoints.topicsOf(standbyState);
         Map<String, List<?>> identities =
                 Map.copyOf(Maps.transformValues(existing, it -> List.of(it.getId(), it.getPartitionsCount())));
         if (!identities.equals(loadedTopics)) {
@@ -91,11 +104,12 @@ final class StandbyTopics implements RecordCopier.Rules {
         }
         loadedTopics = Map.of();
 
-        // If the configuration files differ, the primary's value becomes a dynamic default here.
+        // The copier cannot change the standby's configuration files. If a default differs between the files of the two
+        // clusters, the primary's value therefore becomes a dynamic default of the standby.
         Map<String, String> defaults = new HashMap<>(checkpoint.getConfiguredDefaultsMap());
-        defaults.entrySet().removeAll(own.getConfiguredDefaultsMap().entrySet());
+        defaults.entrySet().removeAll(standbyState.getConfiguredDefaultsMap().entrySet());
         defaults.putAll(copied(checkpoint.getDefaultsMap()));
-        copies.copyDefaults(defaults, copied(own.getDefaultsMap()));
+        copies.copyDefaults(defaults, copied(standbyState.getDefaultsMap()));
 
         Map<String, String> sourceIds = copies.sourceIds();
         List<Topic> ready = new ArrayList<>();
@@ -111,6 +125,7 @@ final class StandbyTopics implements RecordCopier.Rules {
                             name,
                             copied(topic.getSettingsMap()),
                             current == null ? initial : copied(current.getSettingsMap()));
+                    copies.copyOwner(name, topic.getOwner(), current == null ? "" : current.getOwner());
                     uuids.put(name, copies.uuidOf(name));
                     ready.add(topic);
                 });
@@ -125,7 +140,7 @@ final class StandbyTopics implements RecordCopier.Rules {
                 Maps.filterKeys(settings, name -> !NOT_COPIED.matcher(name).matches()));
     }
 
-    /** Returns the id of each copy's source, by name. */
+    /** Returns, for the name of each copied topic, the id of the primary's topic of which it is a copy. */
     Map<String, String> sourceIds() {
         return copies.sourceIds();
     }
@@ -161,8 +176,8 @@ final class StandbyTopics implements RecordCopier.Rules {
     }
 
     /**
-     * Notes which compacted copies are complete. The oldest time is stored, because the next copier may start much
-     * later.
+     * Notes when each compacted copy was last up to date. The oldest of these times is stored. A copier that starts after
+     * a long interruption needs it to find out whether tombstones have expired in the meantime.
      */
     void updateSyncedTimes(List<Topic> topics, long takenWallMillis, RecordCopier records) {
         long oldest = takenWallMillis;
@@ -179,6 +194,7 @@ final class StandbyTopics implements RecordCopier.Rules {
                 || Math.abs(oldest - Long.parseLong(store.get(Lineage.SYNCED))) > precision) {
             store.put(List.of(Lineage.SYNCED), Long.toString(oldest));
         }
+        // Forget the topics that are no longer copied, so that open() seals a new topic with the same name.
         Set<String> names = topics.stream().map(Topic::getName).collect(Collectors.toSet());
         List.of(syncedMillis, sealedOffsets)
                 .forEach(it -> it.keySet().removeIf(partition -> !names.contains(partition.topic())));
@@ -202,14 +218,6 @@ final class StandbyTopics implements RecordCopier.Rules {
                         Checkpoints.setting(partition.topic(), "delete.retention.ms", "" + TOMBSTONE_MILLIS_DEFAULT)));
     }
 
-    /**
-     * Returns the last time at which the primary had removed records before they were copied. An earlier checkpoint may
-     * need them: for example, a later transaction has replaced a value, and a failover would discard that transaction.
-     */
-    long lastMissedRecordsMillis() {
-        return lastMissedRecordsMillis;
-    }
-
     /** Returns why copies may differ from their sources. */
     List<String> doubts() {
         return uuids.values().stream()
@@ -218,7 +226,11 @@ final class StandbyTopics implements RecordCopier.Rules {
                 .toList();
     }
 
-    /** Stops compaction and retention before the first record that a failover may discard. */
+    /**
+     * Returns the offsets of the copy. If the primary is a Millrace, the first call for a partition also seals it with
+     * the checkpoint offset 0. That stops its compaction and retention, which could otherwise remove records that a
+     * failover needs. {@link #allowCompaction} later raises that offset.
+     */
     @Override
     public LogBounds open(Partition partition) {
         TopicPartition name = partition.name();
@@ -234,9 +246,18 @@ final class StandbyTopics implements RecordCopier.Rules {
         return bounds;
     }
 
+    /**
+     * Only checkpoints move the start of a copy. Otherwise a failover could leave a group's offset below that start,
+     * and {@code auto.offset.reset} could make the group skip records.
+     */
+    @Override
+    public boolean trimsEmptyCopies() {
+        return false;
+    }
+
     @Override
     public void onDeleted(Partition partition, long from, long until) {
-        lastMissedRecordsMillis = Tasks.nowMillis();
+        missed.add(partition, from, until);
         if (from > 0) {
             listener.onWarning("the primary has deleted offsets " + from + " to " + (until - 1) + " of "
                     + partition.name() + " before they were copied");
@@ -244,11 +265,16 @@ final class StandbyTopics implements RecordCopier.Rules {
     }
 
     @Override
-    public void onCompacted(Partition partition) {
-        lastMissedRecordsMillis = Tasks.nowMillis();
+    public void onCompacted(Partition partition, long from, long until) {
+        missed.add(partition, from, until);
         if (System.currentTimeMillis() - syncedMillisOf(partition) > tombstoneMillis(partition)) {
             addDoubt(partition, "may have deleted keys, because it lagged for longer than delete.retention.ms");
         }
+    }
+
+    @Override
+    public List<RecordBatch> savedBatches(Partition partition, long from, long until) {
+        return missed.savedBatches(partition, from, until);
     }
 
     @Override
@@ -256,7 +282,7 @@ final class StandbyTopics implements RecordCopier.Rules {
         return addDoubt(partition, "has records that the primary has lost");
     }
 
-    /** A failback then assumes that the copy and its source have nothing in common. */
+    /** Stores that a copy may differ from its source. A failback assumes that such topics have nothing in common. */
     private String addDoubt(Partition partition, String reason) {
         String topic = partition.topic().getName();
         String doubt =

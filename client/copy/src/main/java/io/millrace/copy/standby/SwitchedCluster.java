@@ -12,7 +12,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** What a {@link Switchover} does to one Millrace cluster. A call with an outdated version of its role fails. */
+/**
+ * The operations that a {@link Switchover} needs from one Millrace cluster. A parameter {@code version} is the version
+ * of that cluster's role that the caller has seen. The call fails if the role has changed since.
+ */
 interface SwitchedCluster {
     /** Returns the addresses at which the other cluster's clients and tools find this one. */
     String address();

@@ -43,10 +43,10 @@ import java.util.stream.Stream;
  * possible.
  *
  * @param here the cluster on which the command runs
- * @param process unique to this run of the command
+ * @param process an id that is unique to this run of the command. It is stored in each role that the run sets.
  */
 record Switchover(SwitchedCluster here, String process) {
-    /** The checkpoint offset of a seal that keeps the current one. */
+    /** The value for {@code SealTarget.checkpointOffset} that leaves the partition's checkpoint offset unchanged. */
     private static final long SAME_CHECKPOINT = -1;
 
     /**
@@ -61,11 +61,11 @@ record Switchover(SwitchedCluster here, String process) {
     /**
      * What a failback does with the old primary's topics.
      *
-     * @param tails the records that only the old primary has
-     * @param seals the partitions that discard their tails and continue
+     * @param tails the offset ranges with the records that only the old primary has
+     * @param seals the seals that discard these records, in the topics that continue as copies
      * @param gaps the gaps with which these partitions end
      * @param origins the copier store entries that make these topics copies
-     * @param deleted the topics that cannot continue
+     * @param deleted the topics that cannot continue as copies. They are deleted, and copied again from the start.
      */
     record FailbackPlan(
             List<FailbackExport.Range> tails,
@@ -74,7 +74,12 @@ record Switchover(SwitchedCluster here, String process) {
             Map<String, String> origins,
             List<String> deleted) {}
 
-    /** Returns the role with which this process becomes the copier. A Kafka has the initial role. */
+    /**
+     * Checks that this cluster can copy from the source, and returns the role that this process must set to become the
+     * copier.
+     *
+     * @param sourceRole {@code ClusterRole.INITIAL} if the source is a Kafka
+     */
     ClusterRole checkStart(Status own, Peer source, ClusterRole sourceRole) {
         ClusterRole role = own.role();
         refuseIf(
@@ -106,14 +111,15 @@ record Switchover(SwitchedCluster here, String process) {
     /**
      * Makes the primary read-only, drains it, and makes this cluster the primary.
      *
-     * @param held the version that this process has made
+     * @param held the role that this process has set in this cluster when it became the copier
      * @param drain completes a last checkpoint of the sealed primary
      */
     void promote(ClusterRole held, SwitchedCluster primary, Runnable drain) {
         Peer self = new Peer(here.describe().clusterId(), here.address());
         Status old = primary.describe();
         checkSource(held, new Peer(old.clusterId(), primary.address()), old.role());
-        // Also if it is demoted already. The new version makes a concurrent resume fail.
+        // Change the role even if an earlier attempt has demoted the primary. The new version makes a concurrent resume
+        // fail.
         ClusterRole demoted = old.role().next(Kind.DEMOTED, process).withPeer(self);
         primary.changeRole(demoted);
         List<TopicIdentity> topics = topicsOf(primary.describe());
@@ -122,7 +128,12 @@ record Switchover(SwitchedCluster here, String process) {
         becomePrimary(held, 0, Cut.KEEP_ALL);
     }
 
-    /** Undoes a promotion that has not passed the point of no return. Without the standby, it cannot check that. */
+    /**
+     * Makes this demoted primary writable again. That is safe only while the other cluster still has the role STANDBY,
+     * so this method fails once a promotion has changed that role.
+     *
+     * @param standby the other cluster, or empty to skip that check
+     */
     void resume(Optional<SwitchedCluster> standby, boolean dryRun) {
         ClusterRole role = here.describe().role();
         if (role.acceptsWrites()) {
@@ -147,7 +158,8 @@ record Switchover(SwitchedCluster here, String process) {
     }
 
     /**
-     * Makes this cluster the primary, or finishes an earlier attempt with that attempt's gap.
+     * Makes this cluster the primary. If an earlier attempt was interrupted, this call finishes it, and uses the offset
+     * gap of that attempt instead of {@code offsetGap}.
      *
      * @return the offset at which each copy has ended
      */
@@ -163,7 +175,8 @@ record Switchover(SwitchedCluster here, String process) {
         if (ends.size() < sealed.size()) {
             ends = recordEnds(role, topics, cut.apply(role, sealed));
         }
-        // These seals also let compaction and retention continue.
+        // These seals discard what the cut has selected, and skip the offset gap. They have no checkpoint offset, so
+        // compaction and retention work again as in any primary.
         List<SealTarget> seals = new ArrayList<>();
         Map<TopicPartition, OffsetGaps.Gap> gaps = new LinkedHashMap<>();
         ends.forEach((partition, copy) -> {
@@ -178,9 +191,11 @@ record Switchover(SwitchedCluster here, String process) {
     }
 
     /**
-     * Stores the ends that are not stored yet, and returns all. If this attempt was paused, a second one may have
-     * skipped the gaps meanwhile, and the given ends are then too high. The second one has stored the true ends first,
-     * so the copier store is read after the ends, and its entries win.
+     * Stores the ends of the copies that are not stored yet, and returns the stored ends of all copies.
+     *
+     * <p>This process may have been paused, while a second attempt has extended the logs by the offset gap. The given
+     * ends then include that gap, and are too high. The second attempt has stored the true ends before it extended the
+     * logs. This method therefore reads the copier store after the caller has read the ends, and prefers its entries.
      */
     private Map<TopicPartition, PartitionEnd> recordEnds(
             ClusterRole role, List<TopicIdentity> topics, Map<TopicPartition, PartitionEnd> ends) {
@@ -205,7 +220,11 @@ record Switchover(SwitchedCluster here, String process) {
     }
 
     /**
-     * The first step of {@link #becomePrimary}. It deletes topics that cannot be sealed, so a failback exports them.
+     * The first step of {@link #becomePrimary}. It changes the role to PROMOTING, which fences the copier, and returns
+     * that role.
+     *
+     * @param dropped the topics to delete, because a partition without a leader cannot be sealed. No end is stored for
+     *     them, so a failback exports all their records.
      */
     ClusterRole stopCopying(ClusterRole current, long offsetGap, List<TopicIdentity> dropped) {
         ClusterRole role = current;
@@ -299,6 +318,12 @@ record Switchover(SwitchedCluster here, String process) {
                         + describe(role) + "). Run the failback on the old primary, and name the new one with --from");
     }
 
+    /**
+     * Decides for each topic of the old primary which records to export, and whether the topic can continue as a copy.
+     *
+     * @param ends the ends of this cluster's logs
+     * @param primary the status of {@code other}, which is the new primary
+     */
     private FailbackPlan planFailback(
             List<TopicIdentity> topics, Map<TopicPartition, Long> ends, Status primary, SwitchedCluster other) {
         Map<String, String> store = other.readCopierStore();
@@ -321,6 +346,9 @@ record Switchover(SwitchedCluster here, String process) {
             for (TopicPartition partition : partitionsOf(topic).toList()) {
                 PartitionEnd copy =
                         partition.partition() < common.size() ? common.get(partition.partition()) : PartitionEnd.at(0);
+                // The new primary's copy ended at "from", and this cluster's log ends at "end". From "unique" on, only
+                // this cluster has the records. That is below "from" if this cluster has lost copied records, and may
+                // have reused their offsets.
                 long from = copy.end();
                 long end = ends.getOrDefault(partition, 0L);
                 long unique = Math.min(from, end);
@@ -340,7 +368,9 @@ record Switchover(SwitchedCluster here, String process) {
                 if (hasTail) {
                     plan.tails().add(new FailbackExport.Range(partition, unique, end, copy.discarded()));
                 }
-                // The records of a compacted tail may have replaced common ones.
+                // The partition can continue if it has lost no copied record, and its own records fit into the gap. A
+                // compacted partition must have no such records, because they may have replaced values that the new
+                // primary still has.
                 if (unique == from && end - from <= gap && !(isCompacted && hasTail)) {
                     seals.add(new SealTarget(
                             partition,
@@ -372,8 +402,9 @@ record Switchover(SwitchedCluster here, String process) {
 
     /**
      * Returns an offset below which both clusters have the same records. Under a relaxed flush policy, or after a
-     * restore of its disks, this one may have given the offsets of copied records to others. The search steps back
-     * until it finds a record that both have. Records that the other cluster has trimmed or compacted prove nothing.
+     * restore of its disks, this cluster may have lost records that were already copied, and have written different
+     * records at their offsets. The search steps back until it finds a record that both clusters have. If the other
+     * cluster has trimmed or compacted a record, its absence does not count as a difference.
      */
     private long commonEnd(TopicPartition partition, long end, SwitchedCluster other, boolean compacted) {
         long start = other.bounds(partition).start();

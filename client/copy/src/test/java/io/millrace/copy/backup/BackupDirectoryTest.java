@@ -169,6 +169,7 @@ class BackupDirectoryTest {
 
     private static List<Manifest.SavedTopic> topicWith(StoredFile chunk) {
         var log = new Manifest.SavedLog(0, 1, 0, List.of(new Manifest.Chunk(chunk, 1, 0, 0)));
-        return List.of(new Manifest.SavedTopic("t", new UUID(0, 0), 1, Map.of(), List.of(log), List.of(), Map.of(), 0));
+        return List.of(
+                new Manifest.SavedTopic("t", new UUID(0, 0), 1, Map.of(), List.of(log), List.of(), Map.of(), 0, ""));
     }
 }

@@ -89,6 +89,16 @@ class PartitionCopyTest implements PartitionReader {
         assertThat(warnings).singleElement().asString().contains("differs");
     }
 
+    @Test
+    void paddedSettingsOfAnEarlierBackupAreUsable() {
+        var settings =
+                Map.of("cleanup.policy", " compact", "delete.retention.ms", "+086400000 ", "retention.ms", "-1 ");
+        var topic = new Manifest.SavedTopic("t", new UUID(0, 0), 1, settings, List.of(), List.of(), Map.of(), 0, "");
+
+        assertThat(topic.tombstoneMillis()).isEqualTo(86_400_000);
+        assertThat(topic.settings()).containsEntry("retention.ms", "-1");
+    }
+
     private SavedLog copy(@Nullable SavedLog earlier) throws IOException {
         var topic = new Manifest.SavedTopic(
                 "t",
@@ -98,7 +108,8 @@ class PartitionCopyTest implements PartitionReader {
                 List.of(),
                 List.of(),
                 Map.of(),
-                0);
+                0,
+                "");
         var context = new PartitionCopy.Context(
                 directory,
                 new TransferProgress(CopyListener.NONE, Long.MAX_VALUE),

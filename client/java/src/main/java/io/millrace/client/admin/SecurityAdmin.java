@@ -193,6 +193,15 @@ public interface SecurityAdmin {
     }
 
     /**
+     * Returns the disk space and the capacities that principals use.
+     *
+     * @return all owners if this client has DESCRIBE on the cluster, and otherwise only its own principal
+     */
+    default UsageReport usage() {
+        throw new UnsupportedOperationException("this implementation does not report usage");
+    }
+
+    /**
      * Revokes a broker or client certificate. All brokers reject it, and close the connections that use it.
      *
      * @param certificate the certificate, which may already be revoked

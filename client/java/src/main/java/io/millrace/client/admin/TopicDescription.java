@@ -1,5 +1,6 @@
 package io.millrace.client.admin;
 
+import io.millrace.protocol.security.Principal;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -22,6 +23,7 @@ import java.util.UUID;
  * @param partitions the partitions, ordered by number
  * @param warnings human-readable warnings; for example, about partitions with two replicas, which tolerate no failure
  * @param remoteUrl the directory of a tiered topic in the object store; present only from {@link Admin#describeTopic}
+ * @param owner the principal whose storage quota and fair shares the topic counts towards, if there is one
  */
 public record TopicDescription(
         String name,
@@ -31,7 +33,8 @@ public record TopicDescription(
         SortedMap<String, String> configs,
         List<PartitionDescription> partitions,
         List<String> warnings,
-        Optional<String> remoteUrl) {
+        Optional<String> remoteUrl,
+        Optional<Principal> owner) {
     /**
      * Creates a description from copies of the given collections.
      *
@@ -43,11 +46,36 @@ public record TopicDescription(
      * @param partitions the partitions, ordered by number
      * @param warnings human-readable warnings
      * @param remoteUrl the directory of a tiered topic in the object store
+     * @param owner the principal that the topic counts for
      */
     public TopicDescription {
         configs = Collections.unmodifiableSortedMap(new TreeMap<>(configs));
         partitions = List.copyOf(partitions);
         warnings = List.copyOf(warnings);
+    }
+
+    /**
+     * Creates the description of a topic without an owner.
+     *
+     * @param name the name of the topic, which is unique among existing topics
+     * @param id a compact key that is never reused within the cluster
+     * @param uuid the topic's random identity
+     * @param replicationFactor the smallest number of replicas that any partition has now
+     * @param configs the effective configuration by name, including defaults
+     * @param partitions the partitions, ordered by number
+     * @param warnings human-readable warnings
+     * @param remoteUrl the directory of a tiered topic in the object store
+     */
+    public TopicDescription(
+            String name,
+            long id,
+            UUID uuid,
+            int replicationFactor,
+            SortedMap<String, String> configs,
+            List<PartitionDescription> partitions,
+            List<String> warnings,
+            Optional<String> remoteUrl) {
+        this(name, id, uuid, replicationFactor, configs, partitions, warnings, remoteUrl, Optional.empty());
     }
 
     /**

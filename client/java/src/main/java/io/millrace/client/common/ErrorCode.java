@@ -96,6 +96,8 @@ public enum ErrorCode {
      * Metadata: {@code quota}, {@code limit}.
      */
     QUOTA_EXCEEDED(Effect.NOT_APPLIED),
+    /** The topic's owner has used up its storage quota. Metadata: {@code topic}, {@code limit_bytes}. */
+    STORAGE_QUOTA_EXCEEDED(Effect.REFUSED),
     /**
      * The partition has no leader, because an election is in progress or a majority of its replicas is down. Metadata:
      * {@code topic}, {@code partition}.

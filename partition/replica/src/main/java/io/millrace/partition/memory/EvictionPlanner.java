@@ -21,7 +21,7 @@ public final class EvictionPlanner {
     public static final long MARKER_AGE_MILLIS = 15 * 60_000;
 
     /** Every partition may keep this much, so that a flood in others does not affect one with a few producers. */
-    private static final long SHARE_BYTES_MIN = 4 << 10;
+    static final long SHARE_BYTES_MIN = 4 << 10;
 
     /**
      * What the leader must do.

@@ -40,6 +40,9 @@ final class DedupWindow {
     /** The heap of a record: 32 bytes, and the average spare capacity of the ring. */
     private static final int RECORD_HEAP_BYTES = 48;
 
+    /** The heap of a record that is not in the log yet: its hash, its entry in a map, and its part of the digest. */
+    static final int PROPOSED_HEAP_BYTES = 128;
+
     /** The next offset and the time after the entry at {@code index}, and the offset before which it evicts records. */
     private record Mark(long index, long end, long millis, long evictionOffset) {}
 
@@ -158,7 +161,7 @@ final class DedupWindow {
 
     /** Returns an estimate of the heap that the records take. */
     long heapBytes() {
-        return (long) RECORD_HEAP_BYTES * size();
+        return (long) RECORD_HEAP_BYTES * size() + (long) PROPOSED_HEAP_BYTES * proposed.size();
     }
 
     /** Returns the part of {@link #heapBytes} that an eviction at this offset would free. */

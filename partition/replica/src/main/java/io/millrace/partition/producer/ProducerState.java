@@ -409,6 +409,17 @@ public final class ProducerState {
         return producers.evictableBytes(offset) + (window == null ? 0 : window.evictableBytes(offset));
     }
 
+    /** Returns the heap that the content hashes of this many records take while they are being proposed. */
+    public long proposedBytes(int recordCount) {
+        return window == null ? 0 : (long) DedupWindow.PROPOSED_HEAP_BYTES * recordCount;
+    }
+
+    /** Returns whether a batch of a known producer will not be appended, because it is a retry or out of order. */
+    public boolean isKnownAndNotNext(ProducerBatch batch) {
+        ProducerStateEntry known = producers.latestOf(batch.producerId());
+        return known != null && known.checkSequence(batch) != SequenceVerdict.Accepted.ACCEPTED;
+    }
+
     /** Returns whether an eviction after this index has been applied, and no eviction is still uncommitted. */
     public boolean hasEvictedAfter(long index) {
         return index < lastEvictionIndex && lastEvictionIndex <= committed;

@@ -130,6 +130,17 @@ public final class ProducerStateLoader {
         maybeFinishLoading();
     }
 
+    /**
+     * Drops the buffered entries, which are then replayed like the earlier ones. This bounds the memory of a replica
+     * that has to wait before {@link #restore}.
+     */
+    public void replayBufferedLater() {
+        if (!restored && !buffered.isEmpty()) {
+            lastIndexOnDisk = buffered.getLast().index();
+            buffered.clear();
+        }
+    }
+
     public void onAppended(LogUpdate update) {
         if (loaded) {
             state.onAppended(update);

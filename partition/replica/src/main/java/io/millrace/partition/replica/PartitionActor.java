@@ -17,6 +17,7 @@ import io.millrace.partition.hosting.PassivationRequest;
 import io.millrace.partition.hosting.ReplicaContext;
 import io.millrace.partition.hosting.ReplicaFailure;
 import io.millrace.partition.hosting.ReplicaOwner;
+import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.replica.api.PartitionCommand;
@@ -42,6 +43,7 @@ import io.millrace.partition.replica.recovery.ProducerStateManager;
 import io.millrace.partition.replica.recovery.RecoveryRecords;
 import io.millrace.partition.replica.remote.TieringCheck;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.leader.RaftStatus;
 import io.millrace.raft.log.LogClosedException;
@@ -160,8 +162,11 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                         .withManifest(manifest.get()));
 
         long snapshotIntervalBytes = Math.max(1, context.log().segmentBytes() / PRODUCER_SNAPSHOTS_PER_SEGMENT);
+        ActorRef<ReplicaMessage> self = actor.getSelf();
+        ProducerMemory.Account memory = context.producerMemory()
+                .open(spec.id(), (bytes, millis) -> self.tell(new ProducerEvictor.Share(bytes, millis)));
         this.producerState = new ProducerStateManager(
-                actor, spec.id(), spec.dedup(), disk, snapshotIntervalBytes, new ProducerStateOwner());
+                actor, spec.id(), spec.dedup(), disk, snapshotIntervalBytes, memory, new ProducerStateOwner());
         this.state = new ReplicaState(
                 spec,
                 raft,
@@ -174,9 +179,11 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 spec.dedup().isPresent(),
                 () -> latestSettings.get().producerExpiryMillis(),
                 producerState::loadedState,
-                context.wallClockMillis());
+                context.wallClockMillis(),
+                memory,
+                TopicName.isInternal(spec.id().topic()));
 
-        this.evictor = new ProducerEvictor(actor.getSelf(), state, raft, producerState, admission, context);
+        this.evictor = new ProducerEvictor(memory, state, raft, producerState, admission, context);
         this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), owner, context.ledPartitions());
         this.writes = new WriteHandler(
                 state,

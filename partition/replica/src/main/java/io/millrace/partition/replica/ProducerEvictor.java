@@ -8,7 +8,6 @@ import io.millrace.partition.replica.produce.WriteAdmission;
 import io.millrace.partition.replica.produce.WriteHandler;
 import io.millrace.partition.replica.recovery.ProducerStateManager;
 import io.millrace.partition.routing.ReplicaMessage;
-import io.millrace.protocol.TopicName;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.NodeId;
@@ -42,7 +41,7 @@ final class ProducerEvictor {
     private long proposedAtIndex;
 
     ProducerEvictor(
-            ActorRef<ReplicaMessage> self,
+            ProducerMemory.Account account,
             ReplicaState state,
             ActorRef<RaftCommand> raft,
             ProducerStateManager producerState,
@@ -54,7 +53,7 @@ final class ProducerEvictor {
         this.admission = admission;
         this.monotonicMillis = context.monotonicMillis();
         this.retryAgeMillis = context.producerMemory().retryAgeMillis();
-        this.account = context.producerMemory().open((bytes, millis) -> self.tell(new Share(bytes, millis)));
+        this.account = account;
     }
 
     /** Called when the commit index or the replay of the log has advanced. */
@@ -81,8 +80,7 @@ final class ProducerEvictor {
             return;
         }
         EvictionPlanner.Plan plan = planner.plan(producerState.loadedState(), share.bytes(), share.monotonicMillis());
-        // The writes of a coordinator form a chain, in which a queued write must not fail alone.
-        admission.refuse(TopicName.isInternal(state.id().topic()) ? Set.of() : plan.refused());
+        admission.refuse(plan.refused());
         if (plan.eviction().isPresent() && proposedAtIndex != state.commitIndex()) {
             proposedAtIndex = state.commitIndex();
             raft.tell(new RaftCommand.Propose(

@@ -11,6 +11,7 @@ import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.ProducerState.LogUpdate;
 import io.millrace.partition.producer.StateGrowth;
 import io.millrace.partition.producer.TransactionUpdate;
+import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.Idempotence;
 import io.millrace.protocol.record.TransactionMarker;
 import java.util.ArrayDeque;
@@ -32,7 +33,7 @@ class ProducerMemoryTest {
     private static final long RETRY_AGE_MILLIS = 45_000;
     private static final Optional<DedupBounds> DEDUPLICATION = Optional.of(new DedupBounds(1L << 40, 1_000_000));
 
-    private final ProducerMemory memory = new ProducerMemory(BUDGET_BYTES, RETRY_AGE_MILLIS);
+    private final ProducerMemory memory = new ProducerMemory(BUDGET_BYTES, RETRY_AGE_MILLIS, topic -> "User:" + topic);
     private long nowMillis;
 
     @Test
@@ -66,6 +67,102 @@ class ProducerMemoryTest {
         checkAfter(2 * RETRY_AGE_MILLIS);
         assertThat(memory.usedBytes()).isLessThanOrEqualTo(BUDGET_BYTES);
         assertThat(flooded).allMatch(partition -> partition.write(100_000, 0));
+    }
+
+    @Test
+    void ownerThatFloodsManyPartitionsDoesNotShrinkTheLargerPartitionOfAnother() {
+        Partition quiet = new Partition("bob", Optional.empty());
+        IntStream.range(0, 500).forEach(producer -> quiet.write(producer, 0));
+        for (int i = 0; i < 100; i++) {
+            Partition flooded = new Partition(DEDUPLICATION);
+            IntStream.range(0, 100).forEach(producer -> flooded.write(producer, 0));
+        }
+
+        checkAfter(0);
+
+        assertThat(memory.shares()).containsExactly(Map.entry("User:eve", 0L));
+        assertThat(quiet.write(500, 0)).isTrue();
+    }
+
+    @Test
+    void burstStopsAtOnceAndLeavesMemoryForEachLaterOwner() {
+        for (String owner : List.of("eve", "mallory", "bob")) {
+            int admitted = 0;
+            for (int partition = 0; partition < 1_000; partition++) {
+                ProducerMemory.Account account = memory.open(replicaOf(owner, 0), (bytes, millis) -> {});
+                if (account.mayGrowBy(10_000)) {
+                    account.setSize(10_000, 0);
+                    admitted++;
+                }
+            }
+            assertThat(admitted).as(owner).isPositive();
+            assertThat(memory.usedBytes()).isBetween(BUDGET_BYTES, 2 * BUDGET_BYTES);
+        }
+    }
+
+    @Test
+    void leaderWaitsToLoadOnlyForOtherLeadersOfItsOwner() {
+        ProducerMemory.Account loaded = memory.open(replicaOf("eve", 0), (bytes, millis) -> {});
+        ProducerMemory.Account waiting = memory.open(replicaOf("eve", 0), (bytes, millis) -> {});
+        assertThat(waiting.mayLoad(10 * BUDGET_BYTES))
+                .as("it could otherwise never shrink")
+                .isTrue();
+
+        loaded.setSize(BUDGET_BYTES, 0);
+        assertThat(waiting.mayLoad(BUDGET_BYTES))
+                .as("the others would not shrink further")
+                .isTrue();
+
+        loaded.setSize(BUDGET_BYTES + 1_000, 0);
+        assertThat(waiting.mayLoad(BUDGET_BYTES)).isFalse();
+        waiting.setLedBrokers(List.of(1));
+        assertThat(waiting.mayLoad(BUDGET_BYTES)).isTrue();
+        loaded.setLedBrokers(List.of(1));
+        assertThat(waiting.mayLoad(BUDGET_BYTES)).isFalse();
+        assertThat(memory.open(replicaOf("bob", 0), (bytes, millis) -> {}).mayLoad(BUDGET_BYTES / 2))
+                .isTrue();
+
+        loaded.setSize(3 * BUDGET_BYTES, 0);
+        assertThat(memory.open(replicaOf("bob", 0), (bytes, millis) -> {}).mayGrowBy(10_000))
+                .isTrue();
+    }
+
+    @Test
+    void leaderThatWasLoadedLastStopsForAWaitingOneAfterItsTurn() {
+        loadLeader("bob", 0, 10_000);
+        loadLeader("eve", 0, BUDGET_BYTES);
+        ProducerMemory.Account waiting = loadLeader("eve", 2, 0);
+        ProducerMemory.Account latest = loadLeader("eve", 1, BUDGET_BYTES / 4);
+        assertThat(memory.replicasToStop(0)).as("no leader waits").isEmpty();
+
+        assertThat(waiting.mayLoad(BUDGET_BYTES / 4)).isFalse();
+        assertThat(memory.replicasToStop(0)).isEmpty();
+        assertThat(memory.replicasToStop(ProducerMemory.TURN_MILLIS)).containsExactly(replicaOf("eve", 1));
+
+        latest.close();
+        assertThat(memory.replicasToStop(ProducerMemory.TURN_MILLIS)).isEmpty();
+        assertThat(waiting.mayLoad(BUDGET_BYTES / 4)).isTrue();
+    }
+
+    @Test
+    void largestOwnerStopsItsLeaderForASmallerOwner() {
+        loadLeader("eve", 0, 3 * BUDGET_BYTES);
+        loadLeader("bob", 0, 10_000);
+
+        assertThat(loadLeader("bob", 1, 0).mayLoad(50_000)).isFalse();
+        memory.replicasToStop(0);
+        assertThat(memory.replicasToStop(ProducerMemory.TURN_MILLIS)).containsExactly(replicaOf("eve", 0));
+    }
+
+    private ProducerMemory.Account loadLeader(String topic, int partition, long bytes) {
+        ProducerMemory.Account account = memory.open(replicaOf(topic, partition), (share, millis) -> {});
+        account.setLedBrokers(List.of(1));
+        account.setSize(bytes, 0);
+        return account;
+    }
+
+    private static ReplicaId replicaOf(String topic, int partition) {
+        return new ReplicaId(topic, 1, partition, 1);
     }
 
     @Test
@@ -176,8 +273,8 @@ class ProducerMemoryTest {
 
     private void checkAfter(long millis) {
         nowMillis += millis;
-        long shareBytes = memory.shareBytes();
-        memory.enforce(shareBytes == ProducerMemory.UNLIMITED ? Map.of() : Map.of(1, shareBytes), nowMillis);
+        Map<String, Long> shares = memory.shares();
+        memory.enforce(shares.isEmpty() ? Map.of() : Map.of(1, shares), nowMillis);
     }
 
     private static Optional<ProducerBatch> batch(long producer, int sequence) {
@@ -194,8 +291,12 @@ class ProducerMemoryTest {
         long offset;
 
         Partition(Optional<DedupBounds> bounds) {
+            this("eve", bounds);
+        }
+
+        Partition(String topic, Optional<DedupBounds> bounds) {
             state = new ProducerState(bounds);
-            account = memory.open(this::onShare);
+            account = memory.open(replicaOf(topic, 0), this::onShare);
             account.setLedBrokers(List.of(1));
         }
 

@@ -53,6 +53,23 @@ class ProducerStateLoaderTest {
     }
 
     @Example
+    void entriesThatArriveDuringAWaitAreReplayedFromTheLog() {
+        ProducerStateLoader producerState = new ProducerStateLoader(2);
+        producerState.onAppended(update(3, 0));
+        producerState.onAppended(update(4, 1));
+        producerState.replayBufferedLater();
+        producerState.onAppended(update(5, 2));
+        producerState.onCommitted(5);
+
+        producerState.restore(new ProducerState(Optional.empty()), 2);
+
+        assertThat(producerState.nextReplayRange()).contains(new Range(3, 4));
+        producerState.replay(List.of(update(3, 0), update(4, 1)), 4);
+        assertThat(producerState.loadedState().isKnownAndNotNext(new ProducerBatch(7, (short) 0, 3, 1)))
+                .isFalse();
+    }
+
+    @Example
     void loadingDoesNotWaitForTruncatedEntries() {
         ProducerStateLoader producerState = new ProducerStateLoader(10);
         producerState.restore(new ProducerState(Optional.empty()), 4);

@@ -3,14 +3,17 @@ package io.millrace.partition.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.testkit.typed.javadsl.LoggingTestKit;
 import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionReply.Produced;
 import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.routing.ReplicaId;
 import io.millrace.raft.RaftFixtures;
 import io.millrace.testing.Await;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
@@ -42,13 +45,13 @@ class ProducerEvictionTest {
                 assertThat(group.produceAs(leader, producer, 0, 0, "a")).isInstanceOf(Produced.class);
             }
 
-            memory.enforce(Map.of(follower, SHARE_BYTES), startMillis);
+            memory.enforce(Map.of(follower, Map.of("", SHARE_BYTES)), startMillis);
             assertThat(group.produceAs(leader, 1_000, 0, 0, "new"))
                     .isInstanceOf(PartitionReply.ProducerStateFull.class);
             assertThat(group.produceAs(leader, 1, 0, 1, "known")).isInstanceOf(Produced.class);
             assertThat(group.produce(leader, "not idempotent")).isInstanceOf(Produced.class);
 
-            memory.enforce(Map.of(follower, SHARE_BYTES), startMillis + 3_600_000);
+            memory.enforce(Map.of(follower, Map.of("", SHARE_BYTES)), startMillis + 3_600_000);
             Await.until("the idle partition has shrunk", () -> memory.usedBytes() < SHARE_BYTES);
             assertThat(group.produceAs(leader, 1_000, 0, 0, "new")).isInstanceOf(Produced.class);
             Path files = directory
@@ -69,6 +72,43 @@ class ProducerEvictionTest {
                     .isEqualTo(PRODUCERS);
             Await.untilAsserted(() -> assertThat(group.producerMemory(follower).usedBytes())
                     .isEqualTo(group.producerMemory(follower % 3 + 1).usedBytes()));
+        }
+    }
+
+    @Test
+    void atTheHardLimitNewStateIsRefusedAndStoredStateWaits(@TempDir Path directory) {
+        try (ReplicaGroup group = new ReplicaGroup(KIT, directory, 1, PartitionSettings.DEFAULT, 1)) {
+            LeaderObserved elected = group.awaitLeader(0);
+            var leader = elected.leaderRef().orElseThrow();
+            for (int producer = 1; producer <= 2 * PRODUCERS; producer++) {
+                group.produceAs(leader, producer, 0, 0, "a");
+            }
+            ProducerMemory memory = group.producerMemory(1);
+            memory.enforce(Map.of(1, Map.of("", 2 * SHARE_BYTES)), System.nanoTime() / 1_000_000 + 3_600_000);
+            Path files = directory.resolve("broker-1").resolve(group.id(1).group());
+            Await.untilAsserted(
+                    () -> assertThat(files.toFile().list()).anyMatch(name -> name.startsWith("producers-")));
+            memory.enforce(Map.of(), System.nanoTime() / 1_000_000 + 3_600_000);
+            ProducerMemory.Account other = memory.open(new ReplicaId("other", 2, 0, 1), (bytes, millis) -> {});
+            other.setLedBrokers(List.of(1));
+            other.setSize(2 * ReplicaGroup.PRODUCER_STATE_BYTES, 0);
+
+            assertThat(group.produceAs(leader, 1_000, 0, 0, "new"))
+                    .isInstanceOf(PartitionReply.ProducerStateFull.class);
+            assertThat(group.produceAs(leader, 2 * PRODUCERS, 0, 0, "a"))
+                    .as("a retry")
+                    .isInstanceOf(Produced.class);
+            assertThat(group.produce(leader, "not idempotent")).isInstanceOf(Produced.class);
+
+            group.stop(1);
+            LoggingTestKit.info("waits for producer_state_bytes").expect(KIT.system(), () -> {
+                group.start(1);
+                return null;
+            });
+            other.close();
+            var restarted = group.awaitLeader(elected.term()).leaderRef().orElseThrow();
+            Await.untilAsserted(() -> assertThat(group.produceAs(restarted, 2 * PRODUCERS, 0, 1, "b"))
+                    .isInstanceOf(Produced.class));
         }
     }
 }

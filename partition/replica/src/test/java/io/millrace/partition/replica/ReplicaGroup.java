@@ -121,6 +121,8 @@ public final class ReplicaGroup implements AutoCloseable {
     ReassignmentThrottle throttle = new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED);
 
     ReplicaMetrics metrics = ReplicaMetrics.NONE;
+    static final long PRODUCER_STATE_BYTES = 1L << 30;
+
     private final Map<Integer, ProducerMemory> producerMemories = new ConcurrentHashMap<>();
     private long requestId;
 
@@ -243,7 +245,8 @@ public final class ReplicaGroup implements AutoCloseable {
 
     /** Returns a broker's budget, which has no effect until a test enforces a share. */
     ProducerMemory producerMemory(int broker) {
-        return producerMemories.computeIfAbsent(broker, id -> new ProducerMemory(0, 120_000));
+        return producerMemories.computeIfAbsent(
+                broker, id -> new ProducerMemory(PRODUCER_STATE_BYTES, 120_000, topic -> ""));
     }
 
     public void start(int broker) {

@@ -32,6 +32,11 @@ public record Principal(String type, String name) implements Comparable<Principa
         return new Principal(USER, name);
     }
 
+    /** Returns the user that a broker has named as {@code User:NAME}. Unlike {@link #parse}, it accepts any name. */
+    public static Principal ofOwner(String text) {
+        return user(text.substring(text.indexOf(':') + 1));
+    }
+
     /** Returns the principal of a broker. */
     public static Principal broker(int id) {
         return new Principal(BROKER, Integer.toString(id));

@@ -28,7 +28,7 @@ public final class CacheBudget {
     }
 
     /** Entries that are not on disk yet may use this much even of a smaller budget, so that writes can overlap. */
-    private static final long UNFLUSHED_BYTES_MIN = 32 << 20;
+    private static final long UNFLUSHED_BYTES_MIN = 8 << 20;
 
     private final Limits limits;
 

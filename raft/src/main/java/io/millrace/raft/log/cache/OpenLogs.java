@@ -134,8 +134,8 @@ public final class OpenLogs {
     }
 
     /** Returns the total size of the logs with each label, excluding indexes and preallocated space. */
-    public Map<String, Long> sizeBytesBy(Function<MemberId, String> label) {
-        Map<String, Long> sizes = new HashMap<>();
+    public <K> Map<K, Long> sizeBytesBy(Function<MemberId, K> label) {
+        Map<K, Long> sizes = new HashMap<>();
         logs.values()
                 .forEach(open ->
                         sizes.merge(label.apply(open.member()), open.log().sizeBytes(), Long::sum));

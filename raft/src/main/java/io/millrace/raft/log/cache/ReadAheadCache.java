@@ -1,5 +1,6 @@
 package io.millrace.raft.log.cache;
 
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.raft.model.Entry;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -19,8 +20,7 @@ import java.util.function.Supplier;
  */
 public final class ReadAheadCache {
     /** Sixteen keep a fast disk busy. A heap above 1 GiB gets more, which use up to 1/64 of it by default. */
-    public static final int SLOTS =
-            (int) Math.max(16, Math.min(128, Runtime.getRuntime().maxMemory() >> 26));
+    public static final int SLOTS = (int) Math.max(16, Math.min(128, HeapBudget.heapBytes() >> 26));
 
     /** The number of requests per slot after which the oldest unclaimed slot may be evicted. */
     private static final int EVICTION_AGE_PER_SLOT = 4;

@@ -1,6 +1,7 @@
 package io.millrace.raft.log.redo;
 
 import io.millrace.common.dispatch.TaskBatch;
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.common.net.PeriodicTask;
 import io.millrace.raft.log.segment.SegmentHeader;
 import io.millrace.raft.log.segment.SegmentWriter;
@@ -74,8 +75,7 @@ public final class RedoLog implements AutoCloseable {
      * The limit on the frames that all logs together hold in memory. They may have been acknowledged, so they must
      * still fit into their segments if another program fills the disk. The broker's ballast file reserves that space.
      */
-    public static final long UNWRITTEN_BYTES_MAX =
-            Math.min(96 << 20, Runtime.getRuntime().maxMemory() / 8);
+    public static final long UNWRITTEN_BYTES_MAX = Math.min(96 << 20, HeapBudget.REDO_LOG.bytes());
 
     /**
      * The memory that is divided among the logs for unwritten frames. The rest of the limit is headroom for frames that

@@ -96,15 +96,15 @@ class CachedLogTest {
                         readAheadCache,
                         slices,
                         () -> 0))
-                .limit(40)
+                .limit(10)
                 .toList();
         List<Entry> megabyte = List.of(new Entry(6, 1, EntryType.DATA, Payload.wrap(new byte[1 << 20])));
 
-        logs.subList(0, 31).forEach(each -> each.onAppended(megabyte));
+        logs.subList(0, 7).forEach(each -> each.onAppended(megabyte));
         assertThat(logs).noneMatch(CachedLog::isBehind);
-        logs.get(31).onAppended(megabyte);
+        logs.get(7).onAppended(megabyte);
         assertThat(budget.isFull()).isTrue();
-        assertThat(logs.subList(0, 32)).allMatch(CachedLog::isBehind);
+        assertThat(logs.subList(0, 8)).allMatch(CachedLog::isBehind);
 
         logs.get(0).onFlushed(6);
         assertThat(budget.isFull()).isFalse();

@@ -59,8 +59,8 @@ final class DelayedBenchMain implements Callable<Integer> {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final Pattern HEAP_USED = Pattern.compile("total \\d+K, used (\\d+)K");
 
-    @Option(names = "--messages", paramLabel = "N", description = "Number of pending messages. Default: 1000000.")
-    private int messages = 1_000_000;
+    @Option(names = "--messages", paramLabel = "N", description = "Number of pending messages. Default: 250000.")
+    private int messages = 250_000;
 
     @Option(names = "--runs", paramLabel = "N", description = "Repetitions, each on a new cluster. Default: 3.")
     private int runs = 3;

@@ -11,8 +11,11 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -42,12 +45,17 @@ import picocli.CommandLine.Option;
 @SuppressWarnings("NullAway.Init") // The cluster and its clients are set by measure().
 final class FairnessBenchMain extends PairedBench {
     private static final int PARTITIONS = 8;
+    private static final int WIDE_PARTITIONS = 100;
+    private static final int WIDE_TENANT_DIGITS = 5;
     private static final int MESSAGE_BYTES = 200;
     private static final int URGENT_EVERY = 1_000;
     private static final long PROBE_INTERVAL_NANOS = 10_000_000;
     private static final String GROUP = "workers";
     private static final String BACKLOG = "backlog";
     private static final String INTERLEAVED = "interleaved";
+    private static final Map<String, String> FAIR = Map.of("fairness.key", "json.tenant");
+    private static final Map<String, String> BOTH =
+            Map.of("priority", "headers.urgent == \"1\" ? 9 : 0", "fairness.key", "json.tenant");
     private static final Load SATURATED = new Load(16, 500, 0);
     private static final Load PACED = new Load(4, 50, 10);
 
@@ -57,8 +65,9 @@ final class FairnessBenchMain extends PairedBench {
     /** A letter for the tenant follows, so consumers need not parse the JSON. */
     private static final String PREFIX = "{\"tenant\":\"tenant-";
 
-    private static final List<byte[]> VALUES =
-            IntStream.rangeClosed(0, TENANTS).mapToObj(FairnessBenchMain::value).toList();
+    private static final List<byte[]> VALUES = IntStream.rangeClosed(0, TENANTS)
+            .mapToObj(tenant -> value(String.valueOf((char) ('a' + tenant))))
+            .toList();
 
     @Option(names = "--messages", paramLabel = "N", description = "The backlog of one tenant. Default: 2000000.")
     private int messages = 2_000_000;
@@ -83,8 +92,14 @@ final class FairnessBenchMain extends PairedBench {
         Random random = new Random(1);
         fill(messages, i -> job(BACKLOG, null, 0, i % URGENT_EVERY == 0));
         fill(messages / 4, i -> job(INTERLEAVED, null, random.nextInt(TENANTS), i % URGENT_EVERY == 0));
-        compare(BACKLOG, 1, "both settings", "none", plain -> drain(BACKLOG, messages, plain));
-        compare(INTERLEAVED, 0, "both settings", "none", plain -> drain(INTERLEAVED, messages / 4, plain));
+        compare(BACKLOG, 1, "both settings", "none", plain -> drain(BACKLOG, messages, plain ? Map.of() : BOTH));
+        compare(
+                INTERLEAVED,
+                0,
+                "both settings",
+                "none",
+                plain -> drain(INTERLEAVED, messages / 4, plain ? Map.of() : BOTH));
+        measureManyTenants();
         compare("failing tenant", 1, "fails", "succeeds", succeeds -> serveHealthyTenants(!succeeds));
 
         for (int run = 1; run <= runs; run++) {
@@ -104,9 +119,95 @@ final class FairnessBenchMain extends PairedBench {
         }
     }
 
+    /** Measures the cost of many tenants in many partitions, and whether priorities and fairness hold for them. */
+    private void measureManyTenants() throws Exception {
+        measureCostOfTenants();
+        for (int tenants : List.of(1_000, 10_000)) {
+            String topic = fillWideTopic(tenants, tenants * WIDE_PARTITIONS);
+            for (int run = 1; run <= runs; run++) {
+                measureOvertaking(topic, tenants, run);
+            }
+            client.admin().deleteTopic(topic);
+        }
+    }
+
+    private void measureCostOfTenants() throws Exception {
+        int jobs = 100_000;
+        String grouped = fillWideTopic(100, jobs);
+        compare(
+                "100 tenants in 100 partitions",
+                3,
+                "fairness.key",
+                "none",
+                plain -> drain(grouped, jobs, plain ? Map.of() : FAIR));
+        client.admin().deleteTopic(grouped);
+
+        String mixed = "tenants-mixed";
+        Random random = new Random(1);
+        client.admin().createTopic(mixed, WIDE_PARTITIONS, ServerCluster.COUNT);
+        fill(jobs, i -> wideJob(mixed, i % WIDE_PARTITIONS, random.nextInt(100)));
+        compare(
+                "100 tenants in random order",
+                3,
+                "fairness.key",
+                "none",
+                plain -> drain(mixed, jobs, plain ? Map.of() : FAIR));
+        client.admin().deleteTopic(mixed);
+    }
+
+    /** Each tenant has jobs in every partition. It sends them together, so the order of the log is unfair. */
+    private String fillWideTopic(int tenants, int jobs) {
+        String topic = "tenants-" + tenants;
+        client.admin().createTopic(topic, WIDE_PARTITIONS, ServerCluster.COUNT);
+        fill(jobs, i -> wideJob(topic, i % WIDE_PARTITIONS, i / (jobs / tenants)));
+        return topic;
+    }
+
+    /** Counts the deliveries that an urgent job waits for, and the tenants among the next five jobs for each tenant. */
+    private void measureOvertaking(String topic, int tenants, int run) throws InterruptedException {
+        createGroup(BOTH);
+        String marker = "urgent-" + run;
+        AtomicLong deliveries = new AtomicLong();
+        AtomicLong urgentAt = new AtomicLong(-1);
+        Set<String> served = ConcurrentHashMap.newKeySet();
+        try (var consumers =
+                new ShareConsumers(cluster.bootstrap(), topic, GROUP, new Load(1, tenants / 50, 20), record -> {
+                    long delivery = deliveries.incrementAndGet();
+                    if (record.headers().lastHeader(marker) != null) {
+                        urgentAt.set(delivery);
+                    } else if (urgentAt.get() >= 0 && delivery <= urgentAt.get() + 5L * tenants) {
+                        served.add(new String(
+                                record.value(), 0, PREFIX.length() + WIDE_TENANT_DIGITS, StandardCharsets.UTF_8));
+                    }
+                })) {
+            consumers.await(1);
+            Await.until(
+                    "the backlog is scanned",
+                    () -> client.queueAdmin().describeGroup(GROUP).unscanned() == 0);
+            var urgent = wideJob(topic, 0, 0);
+            urgent.headers().add("urgent", new byte[] {'1'}).add(marker, new byte[0]);
+            fill(1, i -> urgent);
+            long sentAt = deliveries.get();
+            Await.until("the urgent job is delivered", () -> urgentAt.get() >= 0);
+
+            Await.until("the tenants have had their turns", () -> deliveries.get() >= urgentAt.get() + 5L * tenants);
+            String scenario = tenants + " tenants in 100 partitions";
+            report(scenario, "deliveries before an urgent job", "paced", run, (double)
+                    Math.max(0, urgentAt.get() - sentAt - 1));
+            report(scenario, "tenants served in five turns, %", "paced", run, 100.0 * served.size() / tenants);
+        }
+        deleteGroup();
+    }
+
+    private static ProducerRecord<byte[], byte[]> wideJob(String topic, int partition, int tenant) {
+        String name = String.format(Locale.ROOT, "%0" + WIDE_TENANT_DIGITS + "d", tenant);
+        return new ProducerRecord<>(topic, partition, null, value(name));
+    }
+
     /** The time includes the subscription, so it covers all of the scan. */
-    private Map<String, Double> drain(String topic, int count, boolean plain) throws InterruptedException {
-        createGroup(plain);
+    private Map<String, Double> drain(String topic, int count, Map<String, String> settings)
+            throws InterruptedException {
+        createGroup(settings);
         double cpuBefore = ProcessUsage.of(cluster.pids()).cpuSeconds();
         Map<String, Double> figures = new HashMap<>();
         try (var consumers = new ShareConsumers(cluster.bootstrap(), topic, GROUP, SATURATED, record -> {})) {
@@ -121,7 +222,7 @@ final class FairnessBenchMain extends PairedBench {
 
     /** Measures the other tenants until most of their messages are delivered. */
     private Map<String, Double> serveHealthyTenants(boolean firstTenantFails) throws InterruptedException {
-        createGroup(false);
+        createGroup(BOTH);
         int count = messages / 5;
         CountDownLatch healthy = new CountDownLatch(count);
         double elapsedSeconds;
@@ -147,7 +248,7 @@ final class FairnessBenchMain extends PairedBench {
 
     /** A group scans only while it has a consumer. This one is slow, so that nearly all of the backlog remains. */
     private void createScannedGroup() throws InterruptedException {
-        createGroup(false);
+        createGroup(BOTH);
         try (Probes probes = new Probes();
                 var consumer = new ShareConsumers(cluster.bootstrap(), BACKLOG, GROUP, new Load(1, 200, 20), probes)) {
             probes.sendToAllPartitions();
@@ -251,11 +352,9 @@ final class FairnessBenchMain extends PairedBench {
         }
     }
 
-    private void createGroup(boolean plain) {
+    private void createGroup(Map<String, String> expressions) {
         Map<String, String> settings = new HashMap<>(Map.of("defaults", "kafka", "auto.offset.reset", "earliest"));
-        if (!plain) {
-            settings.putAll(Map.of("priority", "headers.urgent == \"1\" ? 9 : 0", "fairness.key", "json.tenant"));
-        }
+        settings.putAll(expressions);
         // One name means one coordinator, so the warm-up covers the broker that does the work in every run.
         Await.untilAsserted(() -> client.queueAdmin().alterGroup(GROUP, settings));
     }
@@ -295,8 +394,8 @@ final class FairnessBenchMain extends PairedBench {
         return record;
     }
 
-    private static byte[] value(int tenant) {
-        String start = PREFIX + (char) ('a' + tenant) + "\",\"id\":4711,\"type\":\"email\",\"retry\":true,\"body\":\"";
+    private static byte[] value(String tenant) {
+        String start = PREFIX + tenant + "\",\"id\":4711,\"type\":\"email\",\"retry\":true,\"body\":\"";
         return (start + "x".repeat(MESSAGE_BYTES - start.length() - 2) + "\"}").getBytes(StandardCharsets.UTF_8);
     }
 

@@ -3,17 +3,23 @@ package io.millrace.benchmarks.paired;
 import io.millrace.benchmarks.cluster.BenchMain;
 import io.millrace.benchmarks.cluster.LoadClient;
 import io.millrace.benchmarks.servers.ProcessGroup;
+import io.millrace.client.MillraceClient;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
 import io.millrace.client.producer.TransactionalProducer;
+import io.millrace.client.queue.QueueConsumer;
 import io.millrace.protocol.Bytes;
 import io.millrace.testing.Await;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ThreadLocalRandom;
@@ -45,6 +51,16 @@ final class StandbyBenchMain extends PairedBench {
     private static final int RECORDS_PER_TRANSACTION = 5;
     private static final Map<String, String> WITHOUT_CHECKPOINTS =
             Map.of("JDK_JAVA_OPTIONS", "-Dmillrace.standby.checkpoint-interval-ms=3600000");
+    private static final int QUEUE_BACKLOG = 30_000;
+    private static final int JOBS_PER_SECOND = 2;
+    private static final Map<String, Map<String, String>> QUEUE_SETTINGS = new TreeMap<>(Map.of(
+            "plain",
+            Map.of("ordering", "none"),
+            "key-ordered",
+            Map.of("ordering", "key"),
+            "fair",
+            Map.of("fairness.key", "key")));
+
     private static final Duration COPY_TIMEOUT = Duration.ofMinutes(10);
     private static final long PROBE_INTERVAL_MILLIS = 20;
 
@@ -72,6 +88,10 @@ final class StandbyBenchMain extends PairedBench {
         // These runs share one copier, because a new one spends its first minute in the JIT compiler.
         for (run = 1; run <= runs; run++) {
             measureAge(east, west, run == 1 ? WARM_UP_RUNS * seconds : 2);
+        }
+        measureIdleCopier(copier);
+        for (var kind : QUEUE_SETTINGS.entrySet()) {
+            measureQueue(east, copier, kind.getKey(), kind.getValue());
         }
         copier.destroy();
         measureTransactions(east, west);
@@ -150,6 +170,59 @@ final class StandbyBenchMain extends PairedBench {
         }
         record("checkpoint age", "p50, ms", (double) ageMillis.getValueAtPercentile(50));
         record("checkpoint age", "p99, ms", (double) ageMillis.getValueAtPercentile(99));
+    }
+
+    /** The requests of an idle copier are a part of the figures of {@link #measureQueue}. */
+    private void measureIdleCopier(Process copier) throws Exception {
+        for (run = 1; run <= runs; run++) {
+            long before = writtenBytes(copier);
+            Thread.sleep(1_000L * seconds);
+            record("idle", "copier writes, kB/s", (writtenBytes(copier) - before) / 1e3 / seconds);
+        }
+    }
+
+    /** Measures what the copier sends to both clusters, while a consumer slowly works on a large backlog. */
+    private void measureQueue(Region primary, Process copier, String kind, Map<String, String> settings)
+            throws Exception {
+        MillraceClient client = primary.client();
+        String name = "jobs-" + kind;
+        primary.load().createTopic(name, 1);
+        client.queueAdmin().alterGroup(name, settings);
+        try (Producer producer = client.newProducer()) {
+            IntStream.range(0, QUEUE_BACKLOG)
+                    .mapToObj(i ->
+                            producer.send(ProducerRecord.of(name, Bytes.utf8("tenant-" + i % 100), Bytes.utf8("job"))))
+                    .toList()
+                    .forEach(CompletableFuture::join);
+        }
+        try (QueueConsumer queue = client.queue(name, name)) {
+            finishJobs(queue); // The first copy of the records and of the group is not measured.
+            for (run = 1; run <= runs; run++) {
+                long start = System.nanoTime();
+                long before = writtenBytes(copier);
+                finishJobs(queue);
+                record(
+                        "queue with a backlog, " + kind,
+                        "copier writes, kB/s",
+                        (writtenBytes(copier) - before) / 1e3 / secondsSince(start));
+            }
+        }
+        Await.untilAsserted(() -> client.queueAdmin().deleteGroup(name));
+    }
+
+    private void finishJobs(QueueConsumer queue) throws InterruptedException {
+        for (int i = 0; i < seconds * JOBS_PER_SECOND; i++) {
+            queue.receive(1, Await.TIMEOUT).forEach(job -> job.ack().join());
+            Thread.sleep(1_000 / JOBS_PER_SECOND);
+        }
+    }
+
+    /** Returns the bytes that a process has passed to write calls, which include those to sockets. */
+    private static long writtenBytes(Process process) throws IOException {
+        return Files.readAllLines(Path.of("/proc", Long.toString(process.pid()), "io")).stream()
+                .filter(line -> line.startsWith("wchar: "))
+                .mapToLong(line -> Long.parseLong(line.substring("wchar: ".length())))
+                .sum();
     }
 
     /** Both kinds of copier start under the same load, and get the same warm-up. */

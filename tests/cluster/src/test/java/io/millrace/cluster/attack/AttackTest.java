@@ -67,7 +67,9 @@ class AttackTest {
     private static final String CLIENT_RECEIVE_BYTES = "millrace_receive_buffer_bytes{port=\"client\"";
     private static final String REPLICATION_RECEIVE_BYTES = "millrace_receive_buffer_bytes{port=\"replication\"";
     /** The default of {@code client.receive-memory} for this heap. */
-    private static final long RECEIVE_BYTES_MAX = 64 * MIB;
+    private static final long RECEIVE_BYTES_MAX = 16 * MIB;
+
+    private static final long HEAP_GROWTH_BYTES_MAX = 64 * MIB;
 
     private AttackedCluster cluster;
     private Attacker attacker;
@@ -140,7 +142,7 @@ class AttackTest {
 
         connections.get(0).await(calls.get(0)::hasEnded);
         assertThat(cluster.metric(CLIENT_RECEIVE_BYTES)).isBetween(RECEIVE_BYTES_MAX / 2, RECEIVE_BYTES_MAX);
-        assertThat(cluster.liveHeapBytes()).isLessThan(before.liveHeapBytes() + 3 * RECEIVE_BYTES_MAX);
+        assertThat(cluster.liveHeapBytes()).isLessThan(before.liveHeapBytes() + 3 * HEAP_GROWTH_BYTES_MAX);
         cluster.assertNewClientsAreServed();
     }
 
@@ -166,7 +168,7 @@ class AttackTest {
         assertThat(FetchStreamResponse.parseFrom(call.messages().get(0)).hasResponse())
                 .as("the broker has accepted all requests, and the last one does not wait")
                 .isTrue();
-        assertThat(cluster.liveHeapBytes()).isLessThan(before.liveHeapBytes() + RECEIVE_BYTES_MAX);
+        assertThat(cluster.liveHeapBytes()).isLessThan(before.liveHeapBytes() + HEAP_GROWTH_BYTES_MAX);
     }
 
     @Test
@@ -182,7 +184,7 @@ class AttackTest {
 
         cluster.assertProducersAreServed();
         assertThat(status(grpc, grpc.request("MessageService/Fetch", last))).isEqualTo(OK);
-        assertThat(cluster.liveHeapBytes()).isLessThan(before.liveHeapBytes() + RECEIVE_BYTES_MAX);
+        assertThat(cluster.liveHeapBytes()).isLessThan(before.liveHeapBytes() + HEAP_GROWTH_BYTES_MAX);
     }
 
     /** Returns a valid request of almost 2 MiB that compresses to 2 KB and waits in the broker for a minute. */
@@ -400,7 +402,7 @@ class AttackTest {
     }
 
     private void assertHeapIsBoundedAndClientsAreServed() {
-        assertThat(cluster.liveHeapBytes()).isLessThan(before.liveHeapBytes() + 2 * RECEIVE_BYTES_MAX);
+        assertThat(cluster.liveHeapBytes()).isLessThan(before.liveHeapBytes() + 2 * HEAP_GROWTH_BYTES_MAX);
         cluster.assertNewClientsAreServed();
     }
 

@@ -64,6 +64,11 @@ final class Bystander implements AutoCloseable {
         running.getNow(null);
     }
 
+    /** Returns a future that fails with the first failed operation, and succeeds when this tenant is closed. */
+    CompletableFuture<Void> completion() {
+        return running;
+    }
+
     long takeLongestRoundMillis() {
         return longestRoundMillis.getAndSet(0);
     }

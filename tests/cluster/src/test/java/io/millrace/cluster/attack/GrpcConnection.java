@@ -44,11 +44,12 @@ final class GrpcConnection {
     static final class Call {
         private final int stream;
         private final Map<String, String> headers = new HashMap<>();
-        private final ByteArrayOutputStream data = new ByteArrayOutputStream();
+        private ByteArrayOutputStream data = new ByteArrayOutputStream();
         /** Window updates minus the bytes sent. */
         private long credit;
 
         private boolean ended;
+        private boolean discarding;
 
         private Call(int stream) {
             this.stream = stream;
@@ -56,6 +57,12 @@ final class GrpcConnection {
 
         boolean hasEnded() {
             return ended;
+        }
+
+        /** Drops the response messages, including those that arrive later. */
+        void discardMessages() {
+            discarding = true;
+            data = new ByteArrayOutputStream();
         }
 
         /** Returns a response header or trailer, or an empty string. */
@@ -79,6 +86,7 @@ final class GrpcConnection {
     private final RawConnection connection;
     private final DefaultHttp2HeadersDecoder hpack = new DefaultHttp2HeadersDecoder(false);
     private final Map<Integer, Call> calls = new HashMap<>();
+    private byte[] credentials = new byte[0];
     private long connectionWindow = DEFAULT_WINDOW;
     private int initialStreamWindow = DEFAULT_WINDOW;
     private boolean pingPending;
@@ -139,6 +147,12 @@ final class GrpcConnection {
         return block.toByteArray();
     }
 
+    /** Adds an authorization header to all later calls. */
+    GrpcConnection withAuthorization(String value) {
+        credentials = literalHeaders("authorization", value);
+        return this;
+    }
+
     /** Starts a call of a method such as {@code MessageService/Fetch}. Its messages may be compressed with gzip. */
     Call start(String method) throws IOException {
         return start(method, END_HEADERS);
@@ -160,7 +174,14 @@ final class GrpcConnection {
                 "content-type", "application/grpc",
                 "te", "trailers",
                 "grpc-encoding", "gzip");
-        writeFrame(HEADERS, flags, call.stream, headers);
+        writeFrame(
+                HEADERS,
+                flags,
+                call.stream,
+                ByteBuffer.allocate(headers.length + credentials.length)
+                        .put(headers)
+                        .put(credentials)
+                        .array());
         return call;
     }
 
@@ -240,6 +261,10 @@ final class GrpcConnection {
         }
     }
 
+    boolean hasOpenCalls() {
+        return calls.values().stream().anyMatch(call -> !call.ended);
+    }
+
     void awaitClosed() throws IOException {
         await(() -> closed);
     }
@@ -265,7 +290,7 @@ final class GrpcConnection {
             return;
         }
         switch (type) {
-            case DATA -> call.data.writeBytes(payload);
+            case DATA -> call.data.write(payload, 0, call.discarding ? 0 : payload.length);
             case HEADERS -> decodeHeaders(call, payload);
             case WINDOW_UPDATE -> call.credit += ByteBuffer.wrap(payload).getInt();
             default -> {}

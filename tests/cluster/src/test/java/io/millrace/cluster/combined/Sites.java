@@ -32,6 +32,7 @@ final class Sites implements AutoCloseable {
               partition.cache-size = 64 KiB
               cleanup-interval = 2 s
               compaction.key-table-size = 1 MiB
+              queues.max-tracked-messages = 600
               remote-storage.read-timeout = 4 s
               groups.consumer { session-timeout = 8 s, heartbeat-interval = 1 s }
               scheduler.cleanup-interval = 10 s
@@ -54,7 +55,7 @@ final class Sites implements AutoCloseable {
         this.directory = directory;
         Plan plan = workload.plan;
         faults = new FaultyCluster(
-                directory, plan.has(Feature.REASSIGN, Feature.DRAIN) ? SPARE_BROKER : REPLICAS, false, settings(plan));
+                directory, plan.has(Feature.REASSIGN, Feature.DRAIN) ? SPARE_BROKER : REPLICAS, false, SETTINGS);
         store = plan.has(Feature.STORE_OUTAGE)
                 ? Optional.of(SeaweedServer.start(directory.resolve("store")))
                 : Optional.empty();
@@ -84,21 +85,11 @@ final class Sites implements AutoCloseable {
         primary = first;
     }
 
-    /**
-     * A group separates tenants only while it has memory for each tenant in each partition, about seven messages' worth.
-     * The usual 600 is too little for eleven tenants in eight partitions. A run that has no priorities to protect the
-     * healthy tenant therefore gets more.
-     */
-    private static String settings(Plan plan) {
-        int tracked = plan.has(Feature.FAIRNESS) && !plan.has(Feature.PRIORITIES) ? 1_500 : 600;
-        return SETTINGS + "millrace.queues.max-tracked-messages = " + tracked + "\n";
-    }
-
     /** Starts another cluster, without waiting for it. */
     Site launch(String name) throws IOException {
         Site site = register(
                 "the " + name + " cluster",
-                new ProcessCluster(Files.createDirectory(directory.resolve(name)), 1, id -> settings(workload.plan)));
+                new ProcessCluster(Files.createDirectory(directory.resolve(name)), 1, id -> SETTINGS));
         site.brokers.start(1);
         return site;
     }

@@ -252,7 +252,8 @@ class StandbyToolsTest {
     }
 
     private long export(@Nullable Path file, List<Range> tails) {
-        var content = new FailbackExport(oldPrimary, newPrimary, tails, Checkpoint.getDefaultInstance(), file == null);
+        var content = new FailbackExport(
+                oldPrimary, newPrimary, tails, Checkpoint.getDefaultInstance(), Map.of(), file == null);
         return file == null ? ExportSink.count(content::writeTo) : new ExportFile(file, console).save(content::writeTo);
     }
 

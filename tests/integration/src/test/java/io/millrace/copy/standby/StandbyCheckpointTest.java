@@ -16,7 +16,9 @@ import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.client.queue.QueueMessage;
+import io.millrace.client.scheduler.HalfMessageProducer;
 import io.millrace.copy.checkpoint.CheckpointClient;
+import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.LogReader;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
@@ -31,6 +33,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -59,6 +62,15 @@ class StandbyCheckpointTest {
     private static final long GAP = 1_000;
     private static final Map<String, String> TIERED =
             Map.of("remote.storage.enable", "true", "remote.upload.interval.ms", "0", "local.retention.ms", "1");
+    private static final Map<String, String> COMPACTED = Map.of(
+            "cleanup.policy",
+            "compact",
+            "min.cleanable.dirty.ratio",
+            "0",
+            "segment.ms",
+            "100",
+            "max.compaction.lag.ms",
+            "100");
 
     private final Path directory;
     private final Path store;
@@ -131,6 +143,127 @@ class StandbyCheckpointTest {
     }
 
     @Test
+    void replayRestoresEachLostWriteButNoMessageThatTheNewPrimaryHasTakenOver() {
+        Stream.of("debits", "credits", "input", "reminders")
+                .forEach(it -> east.admin().createTopic(it, 1, 1));
+        send(east, "input", "a");
+        try (var producer = east.transactionalProducer("shop");
+                var halves = east.scheduler()
+                        .halfMessageProducer("reminders", "shop", (id, it) -> HalfMessageProducer.Decision.UNKNOWN)) {
+            String cancelled = halves.prepare(record("reminders", "cancelled"));
+            String pending = halves.prepare(record("reminders", "pending"));
+            east.scheduler()
+                    .schedule(record("reminders", "lost"), Duration.ofDays(1))
+                    .join();
+            try (var copier = copier()) {
+                copier.completeCheckpoint();
+            }
+            transfer(producer, "output", 1);
+            producer.inTransaction(it -> it.send(record("debits", "order")).join());
+            // Unlike a delayed message, a half message lets the test choose the time of the delivery.
+            halves.commit(cancelled);
+            halves.commit(pending);
+            east.scheduler()
+                    .schedule(record("reminders", "lost"), Duration.ZERO)
+                    .join();
+            Await.until(
+                    "three messages are delivered",
+                    () -> east.scheduler().list("reminders", 9).size() == 1);
+            failOver("");
+            west.scheduler().cancel(cancelled);
+        }
+        failBack();
+
+        String output = cli(westCluster, 0, "standby replay " + directory.resolve("lost"));
+
+        assertThat(List.of(values(west, "debits"), values(west, "reminders")))
+                .containsExactly(List.of("order"), List.of("lost"));
+        assertThat(output).contains("credits: 1 record", "debits: 1 record", "--all");
+        cli(westCluster, 0, "standby replay --all " + directory.resolve("lost"));
+        assertThat(values(west, "debits")).containsExactly("order", "output");
+        assertThat(values(west, "reminders")).containsExactly("lost");
+    }
+
+    @Test
+    void replayRestoresALostDeliveryAlthoughTheNewPrimaryHasDeliveredAnEqualMessage() {
+        east.admin().createTopic("ticks", 1, 1);
+        try (var copier = copier()) {
+            copier.completeCheckpoint();
+        }
+        deliverTick(east);
+        failOver("");
+        failBack();
+        deliverTick(west);
+
+        for (int run = 0; run < 2; run++) {
+            cli(westCluster, 0, "standby replay " + directory.resolve("lost"));
+            assertThat(values(west, "ticks")).containsExactly("tick", "tick");
+        }
+    }
+
+    private static void deliverTick(MillraceClient client) {
+        client.scheduler().schedule(record("ticks", "tick"), Duration.ZERO).join();
+        Await.until(
+                "the message is delivered",
+                () -> client.scheduler().list("ticks", 1).isEmpty());
+    }
+
+    @Test
+    void largeTailHoldsBackOnlyTheTransactionsThatAreConnectedToItsPartition() {
+        List.of("debits", "credits", "input", "unrelated")
+                .forEach(it -> east.admin().createTopic(it, 1, 1));
+        send(east, "input", "a", "b", "c");
+        // The copier is closed first, because closing the slow producer ends its transaction.
+        try (var pipeline = east.transactionalProducer("pipeline");
+                var other = east.transactionalProducer("other");
+                var slow = east.transactionalProducer("slow");
+                var copier = copier()) {
+            transfer(pipeline, "kept", 1);
+            east.admin().resetOffsets("readers", List.of("input"), new OffsetReset.Target.Offset(1), false);
+            copier.completeCheckpoint();
+            slow.beginTransaction();
+            slow.send(record("debits", "open")).join();
+            send(east, "debits", Collections.nCopies(25, "x".repeat(200_000)).toArray(String[]::new));
+            transfer(pipeline, "held", 2);
+            other.inTransaction(it -> it.send(record("unrelated", "kept")).join());
+            east.admin().resetOffsets("readers", List.of("input"), new OffsetReset.Target.Offset(2), false);
+            copier.completePartialCheckpoint();
+        }
+
+        assertThat(failOver("")).contains("discarding 1 record", "the copy of debits-0 had stopped");
+
+        Stream.of("debits", "credits", "unrelated")
+                .forEach(it -> assertThat(values(west, it)).containsExactly("kept"));
+        Map.of("pipeline", 1L, "readers", 1L).forEach((group, offset) -> assertThat(
+                        west.admin().describeGroup(group).partitions().get(0).committedOffset())
+                .hasValue(offset));
+    }
+
+    @Test
+    void checkpointCompletesAlthoughEachJobIsTrimmedBeforeItIsCopied() {
+        IntStream.range(0, 5).forEach(i -> east.admin().createTopic("jobs" + i, 1, 1));
+        try (var copier = copier()) {
+            copier.completeCheckpoint();
+            int completed = 0;
+            for (int i = 0; i < 5; i++) {
+                send(east, "jobs" + i, "finished");
+                east.admin().deleteRecords("jobs" + i, 0, Admin.HIGH_WATERMARK);
+                completed += copier.tryCheckpoint() ? 1 : 0;
+            }
+            assertThat(completed).as("all but the first").isGreaterThanOrEqualTo(4);
+        }
+
+        send(east, "jobs0", "finished");
+        east.admin().deleteRecords("jobs0", 0, Admin.HIGH_WATERMARK);
+        try (var copier = copier()) {
+            copier.copyRecords();
+        }
+        assertThat(west.backups().bounds(new TopicPartition("jobs0", 0)).start())
+                .as("a group's offset in the stored checkpoint is still in range")
+                .isEqualTo(1);
+    }
+
+    @Test
     void memberInTheStandbyDoesNotKeepItsGroupAtAnOldOffset() {
         east.admin().createTopic("input", 1, 1);
         send(east, "input", "a", "b", "c");
@@ -172,21 +305,41 @@ class StandbyCheckpointTest {
     }
 
     @Test
+    void recordsBehindAnOpenTransactionSurviveTheirRemovalInThePrimary() {
+        east.admin().createTopic("trimmed", 1, 1);
+        east.admin().createTopic("table", 1, 1, COMPACTED);
+        try (var slow = east.transactionalProducer("slow");
+                var producer = east.newProducer()) {
+            Consumer<String> put =
+                    value -> producer.send(ProducerRecord.of("table", Bytes.utf8("key"), Bytes.utf8(value)))
+                            .join();
+            slow.beginTransaction();
+            List.of("trimmed", "table")
+                    .forEach(it -> slow.send(record(it, "open")).join());
+            send(east, "trimmed", "behind");
+            put.accept("behind");
+            try (var copier = copier()) {
+                copier.completeCheckpoint();
+            }
+            slow.send(ProducerRecord.of("table", Bytes.utf8("key"), Bytes.utf8("later")))
+                    .join();
+            slow.commitTransaction();
+        }
+        Await.until("the transaction has ended", () -> values(east, "trimmed").size() == 2);
+        east.admin().deleteRecords("trimmed", 0, Admin.HIGH_WATERMARK);
+        Await.until("the primary has compacted", () -> values(east, "table").equals(List.of("open", "later")));
+        try (var copier = copier()) {
+            copier.copyRecords();
+        }
+
+        failOver("");
+
+        assertThat(List.of(values(west, "trimmed"), values(west, "table"))).containsOnly(List.of("behind"));
+    }
+
+    @Test
     void discardedRecordsNeitherReplaceValuesNorReturnFromTheObjectStore() {
-        east.admin()
-                .createTopic(
-                        "table",
-                        1,
-                        1,
-                        Map.of(
-                                "cleanup.policy",
-                                "compact",
-                                "min.cleanable.dirty.ratio",
-                                "0",
-                                "segment.ms",
-                                "100",
-                                "max.compaction.lag.ms",
-                                "100"));
+        east.admin().createTopic("table", 1, 1, COMPACTED);
         east.admin().createTopic("tiered", 1, 1, TIERED);
         send(east, "tiered", "kept");
         try (var copier = copier();
@@ -297,6 +450,27 @@ class StandbyCheckpointTest {
         assertThatThrownBy(() ->
                         east.admin().resetOffsets("late", List.of("orders"), new OffsetReset.Target.Offset(1), false))
                 .hasMessageContaining("read-only");
+    }
+
+    @Test
+    void failoverWritesAQueueThatTheCopierHasOnlyStored() {
+        east.admin().createTopic("orders", 1, 1);
+        east.queueAdmin().alterGroup("workers", Map.of("ordering", "key"));
+        send(east, "orders", IntStream.range(0, 4_000).mapToObj(i -> "job" + i).toArray(String[]::new));
+        List<Long> finished = work(east, 1, message -> true);
+        try (var copier = copier()) {
+            copier.completeCheckpoint();
+            finished.addAll(work(east, 1_000, message -> true));
+            // This is what the copier does while ShareGroupPacer postpones the write of the group.
+            Checkpoint checkpoint = new CheckpointClient(east).take(Duration.ofSeconds(30));
+            CopierStore entries = CopierStore.open(copier.target, 1);
+            entries.update(() -> CheckpointStore.write(0, checkpoint, entries.entries()));
+        }
+
+        failOver("");
+
+        finished.addAll(work(west, 4_000 - finished.size(), message -> true));
+        assertThat(finished).hasSize(4_000).doesNotHaveDuplicates();
     }
 
     private SteppedCopier copier() {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.OffsetReset;
+import io.millrace.client.admin.TopicChange;
 import io.millrace.client.admin.schema.SchemaSource;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.ErrorCode;
@@ -98,7 +99,12 @@ class StandbyStateTest {
         a.schemas().alterSettings("s", Map.of("compatibility", "NONE"), List.of(), false);
         a.security().createUser("alice", "first password", true);
         a.security().createAcls(List.of(Acl.allow(ALICE, Operation.READ, Resource.topic("in"))));
-        a.security().alterQuota(ALICE, new Quota(OptionalLong.of(5_000), OptionalLong.empty(), OptionalInt.of(9)));
+        a.security()
+                .alterQuota(
+                        ALICE,
+                        new Quota(OptionalLong.of(5_000), OptionalLong.empty(), OptionalInt.of(9))
+                                .withStorageBytes(OptionalLong.of(1L << 30)));
+        a.admin().alterTopic(TopicChange.ofOwner("in", ALICE), Duration.ZERO);
         a.security().revokeCertificate(CertificateId.parse("1234", "CN=other"), false);
     }
 
@@ -216,6 +222,7 @@ class StandbyStateTest {
         List<Object> state = new ArrayList<>(client.scheduler().list("later", 1_000));
         client.admin().listGroups().forEach(it -> state.add(it.groupId() + offsets(client, it.groupId())));
         state.add(client.queueAdmin().listGroups().size());
+        state.add(client.admin().describeTopic("in").owner());
         client.routes().list().forEach(it -> state.add(client.routes().describe(it.name())));
         state.add(RegistrySnapshot.read(client.schemas()));
         var security = client.security();

@@ -40,7 +40,7 @@ final class SteppedCopier implements AutoCloseable {
         CopierStore store = CopierStore.open(target, 1);
         Pattern all = Pattern.compile(".*");
         var options = new SourceOptions("", null, Await.TIMEOUT, all, all, 1, false, null, null, all);
-        session = new StandbySession(
+        session = StandbySession.open(
                 lease, new MillracePrimary(source, target, store), target, store, options, CopyListener.NONE);
     }
 
@@ -52,6 +52,21 @@ final class SteppedCopier implements AutoCloseable {
                         () -> session.copyOnce(Checkpoint.Log::getLastStable),
                         problems -> lease.progress.hasCheckpointSince(startedMillis)))
                 .isEmpty();
+    }
+
+    /** Returns when the standby has applied a checkpoint without its stuck partitions . */
+    void completePartialCheckpoint() {
+        Await.until(
+                "a checkpoint omits the stuck partitions",
+                () -> session.copyOnce(Checkpoint.Log::getLastStable),
+                problems -> problems.stream().anyMatch(it -> it.startsWith("checkpoints continue without")));
+    }
+
+    /** Takes one checkpoint, waits for its records, and returns whether it has completed. */
+    boolean tryCheckpoint() {
+        long startedMillis = Tasks.nowMillis();
+        session.copyOnce(Checkpoint.Log::getLastStable);
+        return lease.progress.hasCheckpointSince(startedMillis);
     }
 
     /** Copies the stable records, which are then ahead of the standby's checkpoint. */

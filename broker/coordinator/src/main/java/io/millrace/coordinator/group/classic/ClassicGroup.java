@@ -14,8 +14,10 @@ import io.millrace.coordinator.classic.ClassicError;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.classic.ClassicGroupMetadata.Phase;
 import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.coordinator.classic.ClassicReply;
 import io.millrace.node.capacity.Owner;
+import io.millrace.node.capacity.StateBytes;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -45,6 +47,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class ClassicGroup {
     private static final long NEVER = Long.MAX_VALUE;
+
+    /** The heap size of a group without members and strings. */
+    private static final int GROUP_BYTES = 512;
+
+    /** Charged for each member from its join, so that a group with ordinary assignments can always complete a sync. */
+    private static final long ASSIGNMENT_BYTES_MIN = 256;
 
     /** A member with the state that is not stored. */
     private static final class Session {
@@ -88,6 +96,13 @@ final class ClassicGroup {
     private String protocol;
     private String leader;
     private long memberBytes;
+    private long memberHeapBytes;
+
+    /** The size of the latest assignments. It stays charged during a rebalance, for the next ones. */
+    private long assignedBytes;
+
+    /** The heap size of the stored metadata, which keeps removed and replaced members until the next transition. */
+    private long storedBytes;
     /** The time at which the members that have not joined, or not synced, are removed. */
     private long phaseDeadlineMillis = NEVER;
     /** The end of the initial delay, during which the first rebalance waits for more members. */
@@ -111,6 +126,8 @@ final class ClassicGroup {
                 assignments.put(member.getId(), member.getAssignment());
             }
         }
+        assignedBytes = assignmentBytes();
+        storedBytes = copyBytes();
         if (phase != Phase.STABLE) {
             startPhaseTimeout(sinceMillis);
         }
@@ -135,6 +152,7 @@ final class ClassicGroup {
     void flush(ClassicOutput out) {
         if (changed) {
             changed = false;
+            storedBytes = copyBytes();
             out.store(name, metadata());
         }
     }
@@ -151,7 +169,51 @@ final class ClassicGroup {
         return memberBytes;
     }
 
-    long assignmentBytes() {
+    /** Returns the heap that the group takes together with its stored metadata. */
+    long heapBytes() {
+        return withStoredCopy(copyBytes());
+    }
+
+    /** Returns by how much a request would increase {@link #heapBytes}. It can be negative. */
+    long growthBy(ClassicCommand command) {
+        long after = copyBytes();
+        if (command.hasJoin()) {
+            ClassicMember member = command.getJoin().getMember();
+            ClassicMember before = predecessor(member);
+            after = copyBytes(
+                    command.getJoin().getProtocolType(),
+                    sessions.size() + (before == null ? 1 : 0),
+                    memberHeapBytes
+                            + ClassicMessages.heapBytes(member)
+                            - (before == null ? 0 : ClassicMessages.heapBytes(before)),
+                    assignedBytes);
+        } else if (command.hasSync()) {
+            after = copyBytes(
+                    protocolType, sessions.size(), memberHeapBytes, ClassicMessages.assignmentBytes(command.getSync()));
+        }
+        return withStoredCopy(after) - heapBytes();
+    }
+
+    /** The next transition stores the current state, and cannot be refused. Its copy is therefore charged early. */
+    private long withStoredCopy(long currentBytes) {
+        return currentBytes + Math.max(currentBytes, storedBytes);
+    }
+
+    private long copyBytes() {
+        return copyBytes(protocolType, sessions.size(), memberHeapBytes, assignedBytes);
+    }
+
+    private long copyBytes(String type, int members, long bytesOfMembers, long bytesOfAssignments) {
+        return members == 0
+                ? 0
+                : GROUP_BYTES
+                        + StateBytes.of(name)
+                        + StateBytes.of(type)
+                        + bytesOfMembers
+                        + Math.max(members * ASSIGNMENT_BYTES_MIN, bytesOfAssignments);
+    }
+
+    private long assignmentBytes() {
         return assignments.values().stream().mapToLong(ByteString::size).sum();
     }
 
@@ -386,6 +448,7 @@ final class ClassicGroup {
         if (assigns) {
             assignments.putAll(sync.getAssignmentsMap());
             assignments.keySet().retainAll(sessions.keySet());
+            assignedBytes = assignmentBytes();
             enter(Phase.STABLE);
             sessions.values().forEach(session -> release(session, synced(session), nowMillis, out));
         } else if (phase == Phase.STABLE) {
@@ -490,12 +553,14 @@ final class ClassicGroup {
             byInstanceId.put(member.getInstanceId(), session);
         }
         memberBytes += sizeBytes(member);
+        memberHeapBytes += ClassicMessages.heapBytes(member);
         return session;
     }
 
     private void update(ClassicMember member) {
         Session session = session(member.getId());
         memberBytes += sizeBytes(member) - sizeBytes(session.member);
+        memberHeapBytes += ClassicMessages.heapBytes(member) - ClassicMessages.heapBytes(session.member);
         session.member = member;
     }
 
@@ -513,6 +578,7 @@ final class ClassicGroup {
         byInstanceId.remove(session.member.getInstanceId());
         assignments.remove(session.member.getId());
         memberBytes -= sizeBytes(session.member);
+        memberHeapBytes -= ClassicMessages.heapBytes(session.member);
     }
 
     /** Holds a request. A member has at most one, so an earlier request ends. */

@@ -19,13 +19,13 @@ import io.millrace.node.error.RecordError;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeSet;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The classic groups of one coordinator that have members. This class admits members within the limits, and schedules
@@ -40,11 +40,6 @@ public final class ClassicGroups {
     /** The limit on the assignments of one group. */
     public static final int GROUP_ASSIGNMENT_BYTES_MAX = 1 << 20;
 
-    /** The limit on the member ids that were offered and not used yet. The oldest offer is withdrawn first. */
-    static final int OFFERED_IDS_MAX = 10_000;
-
-    private record OfferedId(String group, String memberId) {}
-
     /** A group with the values that are currently recorded for it in {@link #schedule} and {@link #totalBytes}. */
     private record Entry(String name, ClassicGroup group, long deadlineMillis, Owner owner, long bytes) {}
 
@@ -53,8 +48,7 @@ public final class ClassicGroups {
     private final Map<String, Entry> groups = new HashMap<>();
     private final TreeSet<Entry> schedule =
             new TreeSet<>(Comparator.comparingLong(Entry::deadlineMillis).thenComparing(Entry::name));
-    /** The expiry time of each offered id, oldest offer first. */
-    private final Map<OfferedId, Long> offeredIds = new LinkedHashMap<>();
+    private final OfferedIds offeredIds;
 
     /** A group counts against the fair share of its oldest member. */
     private final Capacity totalBytes;
@@ -63,10 +57,11 @@ public final class ClassicGroups {
      * Creates a state machine without groups.
      *
      * @param initialDelayMillis how long the first rebalance of an empty group waits for another member
-     * @param bytesMax the limit on the metadata and assignments of all groups together
+     * @param totalBytes the capacity to which the groups are charged
      */
-    public ClassicGroups(int membersMax, long initialDelayMillis, long bytesMax) {
-        this.totalBytes = new Capacity("classic_group_bytes", bytesMax);
+    public ClassicGroups(int membersMax, long initialDelayMillis, Capacity totalBytes) {
+        this.totalBytes = totalBytes;
+        this.offeredIds = new OfferedIds(totalBytes);
         this.membersMax = membersMax;
         this.initialDelayMillis = initialDelayMillis;
     }
@@ -79,10 +74,6 @@ public final class ClassicGroups {
     /** Returns the current state of a group, or empty if it has no members. */
     public Optional<ClassicGroupMetadata> describe(String name) {
         return Optional.ofNullable(groups.get(name)).map(entry -> entry.group().metadata());
-    }
-
-    public Capacity capacity() {
-        return totalBytes;
     }
 
     /** Returns the principals of a group's members. */
@@ -105,23 +96,38 @@ public final class ClassicGroups {
     /** Returns the limit on bytes that a join or sync would exceed. The classic protocol has no code for these. */
     public Optional<ApiError> checkSize(String name, ClassicCommand command, Owner caller) {
         Entry entry = groups.get(name);
-        long growth = 0;
-        if (command.hasJoin()) {
-            ClassicMember member = command.getJoin().getMember().toBuilder()
-                    .setOwner(caller.principal())
-                    .build();
-            ClassicMember before = entry == null ? null : entry.group().predecessor(member);
-            growth = sizeBytes(member) - (before == null ? 0 : sizeBytes(before));
-            long bytes = growth + (entry == null ? 0 : entry.group().memberBytes());
-            if (growth > 0 && bytes > GROUP_METADATA_BYTES_MAX) {
-                return Optional.of(new RecordError.MessageTooLarge(
-                        "the metadata of the group's members", bytes, GROUP_METADATA_BYTES_MAX));
-            }
-        } else if (command.hasSync() && entry != null) {
-            growth = ClassicMessages.assignmentBytes(command.getSync())
-                    - entry.group().assignmentBytes();
+        Owner payer = entry == null ? caller : entry.owner();
+        if (!command.hasJoin()) {
+            return entry == null || !command.hasSync()
+                    ? Optional.empty()
+                    : totalBytes.check(payer, entry.group().growthBy(command));
         }
-        return totalBytes.check(entry == null ? caller : entry.owner(), Math.max(0, growth));
+        ClassicCommand.Builder owned = command.toBuilder();
+        ClassicMember member = owned.getJoinBuilder()
+                .getMemberBuilder()
+                .setOwner(caller.principal())
+                .build();
+        ClassicGroup group = entry == null ? emptyGroup(name, 0, 0) : entry.group();
+        ClassicMember before = group.predecessor(member);
+        long growth = sizeBytes(member) - (before == null ? 0 : sizeBytes(before));
+        if (growth > 0 && group.memberBytes() + growth > GROUP_METADATA_BYTES_MAX) {
+            return Optional.of(new RecordError.MessageTooLarge(
+                    "the metadata of the group's members", group.memberBytes() + growth, GROUP_METADATA_BYTES_MAX));
+        }
+        long offerBytes = needsOffer(command.getJoin(), before) ? OfferedIds.heapBytes(name, member) : 0;
+        return totalBytes.check(payer, group.growthBy(owned.build())).or(() -> totalBytes.check(caller, offerBytes));
+    }
+
+    private static boolean needsOffer(ClassicCommand.Join join, @Nullable ClassicMember predecessor) {
+        return join.getIdSource() == IdSource.OFFERED && !isStatic(join.getMember()) && predecessor == null;
+    }
+
+    private ClassicGroup emptyGroup(String name, int generation, long nowMillis) {
+        return new ClassicGroup(
+                name,
+                ClassicGroupMetadata.newBuilder().setGeneration(generation).build(),
+                initialDelayMillis,
+                nowMillis);
     }
 
     /**
@@ -137,15 +143,7 @@ public final class ClassicGroups {
             long nowMillis,
             ClassicOutput out) {
         Entry entry = groups.get(name);
-        ClassicGroup group = entry != null
-                ? entry.group()
-                : new ClassicGroup(
-                        name,
-                        ClassicGroupMetadata.newBuilder()
-                                .setGeneration(lastGeneration)
-                                .build(),
-                        initialDelayMillis,
-                        nowMillis);
+        ClassicGroup group = entry == null ? emptyGroup(name, lastGeneration, nowMillis) : entry.group();
         switch (command.getTypeCase()) {
             case HEARTBEAT -> {
                 ClassicCommand.Heartbeat heartbeat = command.getHeartbeat();
@@ -166,7 +164,7 @@ public final class ClassicGroups {
                 List<Identity> leaving = command.getLeave().getMembersList();
                 List<ClassicError> errors = new ArrayList<>(group.leave(leaving, nowMillis, out));
                 for (int i = 0; i < errors.size(); i++) {
-                    if (offeredIds.remove(new OfferedId(name, leaving.get(i).getMemberId())) != null) {
+                    if (offeredIds.remove(name, leaving.get(i).getMemberId())) {
                         errors.set(i, ClassicError.NONE);
                     }
                 }
@@ -180,8 +178,7 @@ public final class ClassicGroups {
 
     private ClassicError admit(String name, ClassicGroup group, ClassicCommand.Join join, long nowMillis) {
         ClassicMember member = join.getMember();
-        OfferedId id = new OfferedId(name, member.getId());
-        boolean wasOffered = !isStatic(member) && nowMillis < offeredIds.getOrDefault(id, Long.MIN_VALUE);
+        boolean wasOffered = !isStatic(member) && offeredIds.isValid(name, member.getId(), nowMillis);
         if (join.getIdSource() == IdSource.CLIENT && !wasOffered) {
             ClassicError error = group.checkMember(identity(member.getId(), member.getInstanceId()));
             if (error != ClassicError.NONE) {
@@ -196,14 +193,11 @@ public final class ClassicGroups {
             return ClassicError.INCONSISTENT_GROUP_PROTOCOL;
         } else if (before == null && group.size() >= membersMax) {
             return ClassicError.GROUP_MAX_SIZE_REACHED;
-        } else if (join.getIdSource() == IdSource.OFFERED && !isStatic(member) && before == null) {
-            offeredIds.put(id, nowMillis + member.getSessionTimeoutMillis());
-            if (offeredIds.size() > OFFERED_IDS_MAX) {
-                offeredIds.remove(offeredIds.keySet().iterator().next());
-            }
+        } else if (needsOffer(join, before)) {
+            offeredIds.add(name, member, nowMillis);
             return ClassicError.MEMBER_ID_REQUIRED;
         }
-        offeredIds.remove(id);
+        offeredIds.remove(name, member.getId());
         return ClassicError.NONE;
     }
 
@@ -233,13 +227,15 @@ public final class ClassicGroups {
 
     /** Returns the earliest time at which {@link #expire} may have work to do. */
     public OptionalLong nextDeadlineMillis() {
-        return schedule.isEmpty()
-                ? OptionalLong.empty()
-                : OptionalLong.of(schedule.first().deadlineMillis());
+        long next = Math.min(
+                offeredIds.nextDeadlineMillis(),
+                schedule.isEmpty() ? Long.MAX_VALUE : schedule.first().deadlineMillis());
+        return next == Long.MAX_VALUE ? OptionalLong.empty() : OptionalLong.of(next);
     }
 
     /** Applies the session, rebalance and sync timeouts, and ends initial delays. */
     public void expire(long nowMillis, ClassicOutput out) {
+        offeredIds.expire(nowMillis);
         while (!schedule.isEmpty() && schedule.first().deadlineMillis() <= nowMillis) {
             Entry due = schedule.first();
             due.group().expire(nowMillis, out);
@@ -249,10 +245,12 @@ public final class ClassicGroups {
     }
 
     private void track(String name, ClassicGroup group) {
+        // Other threads read the pool, so it gets only the differences.
+        Map<Owner, Long> growth = new HashMap<>();
         Entry before = groups.remove(name);
         if (before != null) {
             schedule.remove(before);
-            totalBytes.add(before.owner(), -before.bytes());
+            growth.put(before.owner(), -before.bytes());
         }
         if (group.size() > 0) {
             Entry entry = new Entry(
@@ -260,10 +258,11 @@ public final class ClassicGroups {
                     group,
                     group.nextDeadlineMillis(),
                     group.owners().findFirst().orElseThrow(),
-                    group.memberBytes() + group.assignmentBytes());
+                    group.heapBytes());
             groups.put(name, entry);
             schedule.add(entry);
-            totalBytes.add(entry.owner(), entry.bytes());
+            growth.merge(entry.owner(), entry.bytes(), Long::sum);
         }
+        growth.forEach(totalBytes::add);
     }
 }

@@ -7,6 +7,7 @@ import io.millrace.coordinator.format.StoredOwner;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.node.capacity.Owner;
+import io.millrace.node.capacity.StateBytes;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.GroupState;
 import java.util.ArrayList;
@@ -32,6 +33,15 @@ public final class ConsumerGroup {
     /** The member id that stands for the principal that created the group. */
     static final String CREATOR = "";
 
+    /** The heap size of an empty group with its creator and index entries, without its name. */
+    private static final int EMPTY_BYTES = 640;
+
+    /** The table, the indexes and the cache of lags have their own copies of the name. */
+    private static final int NAME_COPIES = 4;
+
+    /** The cache of lags has an entry for each topic with offsets, and a second one during a refresh. */
+    static final int TOPIC_BYTES = 160;
+
     private final String name;
 
     /** Never decreases. Grants take their epochs from it, so a partition's new owner has a higher one than the last. */
@@ -48,10 +58,10 @@ public final class ConsumerGroup {
     /** All use the same protocol. At most one of them owns or is revoking any partition. */
     private final SortedMap<String, Member> members = new TreeMap<>();
 
-    private final SortedMap<PartitionKey, OffsetAndMetadata> offsets = new TreeMap<>();
+    private final TreeMap<PartitionKey, OffsetAndMetadata> offsets = new TreeMap<>();
     private final SortedMap<String, Owner> principals = new TreeMap<>();
 
-    /** The sum of the heap sizes of {@link #offsets}. */
+    /** The heap size of {@link #offsets} and of their topics. */
     private long offsetBytes;
 
     /** A cache, which is not part of the stored state. */
@@ -94,13 +104,17 @@ public final class ConsumerGroup {
             case OFFSET -> {
                 PartitionKey partition = GroupMessages.partitionOf(record.getOffset());
                 OffsetAndMetadata committed = OffsetAndMetadata.of(record.getOffset());
-                offsetBytes += committed.heapBytes() - offsetBytes(partition);
+                offsetBytes += committed.heapBytes()
+                        - offsetBytes(partition)
+                        + (hasOffsetIn(partition.topicId()) ? 0 : TOPIC_BYTES);
                 offsets.put(partition, committed);
             }
             case OFFSET_TOMBSTONE -> {
                 PartitionKey partition = CommonMessages.decode(record.getOffsetTombstone());
-                offsetBytes -= offsetBytes(partition);
-                offsets.remove(partition);
+                OffsetAndMetadata removed = offsets.remove(partition);
+                if (removed != null) {
+                    offsetBytes -= removed.heapBytes() + (hasOffsetIn(partition.topicId()) ? 0 : TOPIC_BYTES);
+                }
             }
             case TIMEOUTS -> timeouts = record.getTimeouts();
             case DAMAGED -> damaged = true;
@@ -142,8 +156,17 @@ public final class ConsumerGroup {
         return principals.getOrDefault(memberId, Owner.NONE);
     }
 
-    long offsetBytes() {
-        return offsetBytes;
+    /** Returns the heap size without the members. An empty classic group still has its protocol type. */
+    long heapBytes() {
+        long classicBytes = isEmpty()
+                ? classic.map(it -> StateBytes.of(it.getProtocolType())).orElse(0L)
+                : 0;
+        return EMPTY_BYTES + NAME_COPIES * StateBytes.of(name) + classicBytes + offsetBytes;
+    }
+
+    boolean hasOffsetIn(long topicId) {
+        PartitionKey first = offsets.ceilingKey(new PartitionKey(topicId, 0));
+        return first != null && first.topicId() == topicId;
     }
 
     long offsetBytes(PartitionKey partition) {

@@ -34,6 +34,9 @@ final class DecisionBuilder {
     /** The earlier state of each mixed group whose members this decision has changed. */
     final Map<String, MixedGroups.Before> mixedBefore = new TreeMap<>();
 
+    /** The targets of the members that this decision has removed, by group. */
+    final Map<String, Set<PartitionKey>> removedTargets = new HashMap<>();
+
     private final Map<String, Long> epochs = new HashMap<>();
 
     /** The partitions that this decision has granted, by group. */

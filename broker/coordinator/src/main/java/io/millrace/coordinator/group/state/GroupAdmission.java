@@ -12,13 +12,14 @@ import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.GroupError;
 import io.millrace.node.error.SecurityError;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.SortedSet;
-import java.util.TreeSet;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -28,11 +29,14 @@ import java.util.stream.Stream;
 final class GroupAdmission {
     private final GroupTable table;
     private final GroupMembership members;
+    private final KafkaConsumerMembership kafkaConsumers;
     private final ClassicGroups classic;
 
-    GroupAdmission(GroupTable table, GroupMembership members, ClassicGroups classic) {
+    GroupAdmission(
+            GroupTable table, GroupMembership members, KafkaConsumerMembership kafkaConsumers, ClassicGroups classic) {
         this.table = table;
         this.members = members;
+        this.kafkaConsumers = kafkaConsumers;
         this.classic = classic;
     }
 
@@ -44,14 +48,30 @@ final class GroupAdmission {
             case HEARTBEAT -> {
                 GroupCommand.Heartbeat it = command.getHeartbeat();
                 Identity sender = identity(it.getMemberId(), it.getSettings().getInstanceId());
-                var topics = MemberSettings.requestedBy(it).map(MemberSettings::topics);
-                yield checkHeartbeat(group, sender, it.getEpoch() == 0, topics, caller)
+                long growth = MemberSettings.requestedBy(it)
+                        .map(settings -> growth(
+                                group,
+                                sender,
+                                it.getEpoch() == 0,
+                                settings,
+                                it.getClient().getId(),
+                                it.getClient().getHost()))
+                        .orElse(0L);
+                yield checkHeartbeat(group, sender, it.getEpoch() == 0, growth, caller)
                         .or(() -> checkPattern(group, sender, it.getSettings().getPattern(), caller));
             }
             case CONSUMER_HEARTBEAT -> {
                 GroupCommand.ConsumerHeartbeat it = command.getConsumerHeartbeat();
                 Identity sender = identity(it.getMemberId(), it.getInstanceId());
-                yield checkHeartbeat(group, sender, it.getEpoch() == 0, KafkaConsumerMembership.newTopics(it), caller)
+                MemberSettings settings = kafkaConsumers.requestedBy(it, group.member(it.getMemberId()));
+                long growth = growth(
+                        group,
+                        sender,
+                        it.getEpoch() == 0,
+                        settings,
+                        it.getClientId(),
+                        it.getClient().getHost());
+                yield checkHeartbeat(group, sender, it.getEpoch() == 0, growth, caller)
                         .or(() -> checkPattern(group, sender, it.getPattern(), caller));
             }
             case CONFIGURE -> checkCreation(group, !command.getConfigure().getValidateOnly(), caller);
@@ -91,7 +111,7 @@ final class GroupAdmission {
     }
 
     private Optional<ApiError> checkHeartbeat(
-            ConsumerGroup group, Identity sender, boolean joins, Optional<SortedSet<String>> topics, Owner caller) {
+            ConsumerGroup group, Identity sender, boolean joins, long growth, Owner caller) {
         if (joins && !sender.getInstanceId().isEmpty()) {
             Optional<String> holder =
                     members.instance(group.name(), sender.getInstanceId()).map(Map.Entry::getKey);
@@ -99,15 +119,40 @@ final class GroupAdmission {
                 return Optional.of(new GroupError.InstanceIdInUse(group.name(), sender.getInstanceId(), holder.get()));
             }
         }
-        long growth = !joins && topics.isEmpty()
-                ? 0
-                : Member.heapBytes(topics.orElseGet(TreeSet::new))
-                        - group.member(sender.getMemberId())
-                                .map(it -> Member.heapBytes(it.settings().topics()))
-                                .orElse(0L);
         return checkMember(group, sender.getMemberId(), caller)
                 .or(() -> checkCreation(group, joins, caller))
                 .or(() -> table.bytes.check(caller, growth));
+    }
+
+    /**
+     * Returns the bytes that a heartbeat adds. A join may replace the same member, or a static member's predecessor.
+     */
+    private long growth(
+            ConsumerGroup group,
+            Identity sender,
+            boolean joins,
+            MemberSettings settings,
+            String clientId,
+            String host) {
+        String id = sender.getMemberId();
+        if (!joins) {
+            return group.member(id)
+                    .map(member -> settings.heapBytes() - member.settings().heapBytes())
+                    .orElse(0L);
+        }
+        long replaced = group.member(id)
+                .map(member -> Map.entry(id, member))
+                .or(() -> sender.getInstanceId().isEmpty()
+                        ? Optional.empty()
+                        : members.instance(group.name(), sender.getInstanceId()))
+                .map(it -> Member.heapBytes(
+                        group.name(),
+                        it.getKey(),
+                        it.getValue().settings(),
+                        it.getValue().clientId(),
+                        it.getValue().clientHost()))
+                .orElse(0L);
+        return Member.heapBytes(group.name(), id, settings, clientId, host) - replaced;
     }
 
     /** Admits an invalid pattern, which {@link GroupMembership} rejects. */
@@ -140,21 +185,32 @@ final class GroupAdmission {
     /** @param replaces whether the offsets replace the committed ones at once, unlike those of a transaction */
     private Optional<ApiError> checkOffsets(
             ConsumerGroup group, GroupCommand.Commit commit, boolean replaces, Owner caller) {
-        long growth = commit.getOffsetsList().stream()
-                .mapToLong(it -> Math.max(
-                        0,
-                        OffsetAndMetadata.of(it.getStored()).heapBytes()
-                                - (replaces ? group.offsetBytes(partitionOf(it.getStored())) : 0)))
-                .sum();
+        long growth = replaces || table.transactions(group.name()).hasPending()
+                ? 0
+                : GroupTransactions.emptyBytes(group.name());
+        Set<Long> newTopics = new HashSet<>();
+        for (GroupCommand.PartitionOffset offset : commit.getOffsetsList()) {
+            PartitionKey partition = partitionOf(offset.getStored());
+            growth += replaces
+                    ? Math.max(0, OffsetAndMetadata.of(offset.getStored()).heapBytes() - group.offsetBytes(partition))
+                    : GroupTransactions.pendingBytes(offset.getStored());
+            if (!group.hasOffsetIn(partition.topicId()) && newTopics.add(partition.topicId())) {
+                growth += ConsumerGroup.TOPIC_BYTES;
+            }
+        }
+        long bytes = growth;
         Owner creator = group.principalOf(ConsumerGroup.CREATOR);
         return checkCreation(group, commit.getMemberId().isEmpty() || commit.getEpoch() < 0, caller)
-                .or(() -> table.bytes.check(creator.exempt() ? caller : creator, growth));
+                .or(() -> table.bytes.check(creator.exempt() ? caller : creator, bytes));
     }
 
     private Optional<ApiError> checkCreation(ConsumerGroup group, boolean mayCreate, Owner caller) {
-        int added = mayCreate && table.group(group.name()).isEmpty() ? 1 : 0;
-        return table.groupCount.check(
-                caller, added, new GroupError.TooManyGroups(group.name(), (int) table.groupCount.limit()));
+        if (!mayCreate || table.group(group.name()).isPresent()) {
+            return Optional.empty();
+        }
+        return table.groupCount
+                .check(caller, 1, new GroupError.TooManyGroups(group.name(), (int) table.groupCount.limit()))
+                .or(() -> table.bytes.check(caller, group.heapBytes()));
     }
 
     private static Optional<ApiError> unknown(ConsumerGroup group, String memberId) {

@@ -12,13 +12,14 @@ import io.millrace.node.error.GroupError;
 import io.millrace.node.error.RequestError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.HeartbeatResponse;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.SortedMap;
-import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
@@ -43,6 +44,10 @@ final class GroupMembership {
     private final GroupStateMachine.Limits limits;
     private final TargetAssignmentBuilder targets;
     private final SessionTracker sessions = new SessionTracker();
+
+    /** The groups with partitions that are unassigned, because a member's principal has no memory for them. */
+    private final Set<String> incomplete = new TreeSet<>();
+
     private TopicsSnapshot topics = TopicsSnapshot.NONE;
 
     GroupMembership(GroupTable table, AssignorRegistry assignors, GroupStateMachine.Limits limits) {
@@ -339,6 +344,9 @@ final class GroupMembership {
 
     private void remove(String group, String memberId, DecisionBuilder decision) {
         long epoch = decision.newEpoch(group);
+        Member member =
+                table.group(group).flatMap(known -> known.member(memberId)).orElseThrow();
+        decision.removedTargets.computeIfAbsent(group, first -> new HashSet<>()).addAll(member.target());
         decision.emit(GroupRecords.memberTombstone(group, memberId));
         sessions.remove(new SessionTracker.Key(group, memberId));
         completeHeartbeat(group, memberId, decision);
@@ -372,13 +380,34 @@ final class GroupMembership {
 
     // Assignment.
 
-    /** Recomputes the target assignment, and emits records only for the members whose target changed. */
+    /** Tries again to assign the partitions for which there was no memory. */
+    void completeAssignments(DecisionBuilder decision) {
+        for (String name : List.copyOf(incomplete)) {
+            incomplete.remove(name);
+            table.group(name).ifPresent(group -> {
+                updateTargets(group, decision);
+                reconcile(group, decision);
+            });
+        }
+    }
+
+    /**
+     * Recomputes the target assignment, and emits records only for the members whose target changed. A partition can
+     * always move between members. One that is new to the group must fit into the share of its member's principal.
+     */
     void updateTargets(ConsumerGroup group, DecisionBuilder decision) {
+        Set<PartitionKey> charged = new HashSet<>(decision.removedTargets.getOrDefault(group.name(), Set.of()));
+        group.members().values().forEach(member -> charged.addAll(member.target()));
+        incomplete.remove(group.name());
         targets.of(group, topics).forEach((id, proposed) -> {
             Member member = group.member(id).orElseThrow();
-            SortedSet<PartitionKey> target = new TreeSet<>(proposed);
-            if (table.isFarAboveShare(group.principalOf(id))) {
-                target.retainAll(member.target());
+            NavigableSet<PartitionKey> target = new TreeSet<>(proposed);
+            proposed.stream()
+                    .filter(partition -> !charged.contains(partition))
+                    .skip(table.bytes.available(group.principalOf(id)) / Member.TARGET_PARTITION_BYTES)
+                    .forEach(target::remove);
+            if (target.size() < proposed.size()) {
+                incomplete.add(group.name());
             }
             if (!member.target().equals(target)) {
                 decision.emit(GroupRecords.member(group.name(), id, member.withTarget(target)));

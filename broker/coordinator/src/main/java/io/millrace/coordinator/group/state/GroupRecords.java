@@ -123,12 +123,7 @@ public final class GroupRecords {
         return of(group, record().setPendingOffsetTombstone(removed));
     }
 
-    public static KeyedRecord<StoredGroupRecord> marker(
-            String group, long producerId, long number, long writtenMillis) {
-        var marker = StoredLastMarker.newBuilder()
-                .setProducerId(producerId)
-                .setTransactionNumber(number)
-                .setWrittenMillis(writtenMillis);
+    public static KeyedRecord<StoredGroupRecord> marker(String group, StoredLastMarker marker) {
         return of(group, record().setTransactionMarker(marker));
     }
 

@@ -3,6 +3,7 @@ package io.millrace.coordinator.group.state;
 import static io.millrace.coordinator.group.state.GroupMessages.rejected;
 
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.format.GroupCommand;
@@ -64,7 +65,7 @@ public final class GroupStateMachine
      * @param deposedMillisMax how long a deposed coordinator may keep acknowledging heartbeats before it notices; its
      *     successor extends all sessions by this time
      * @param initialRebalanceDelayMillis how long the first rebalance of a classic group waits for another member
-     * @param bytesMax the estimated heap size of all members and offsets; classic members have as much again
+     * @param bytesMax the estimated heap size of the whole state
      */
     public record Limits(
             int groupsMax,
@@ -88,7 +89,7 @@ public final class GroupStateMachine
     }
 
     private final GroupTable table;
-    private final Authorizer authorizer;
+    private final TopicsSnapshot.Cache snapshots;
     private final Limits limits;
     private final GroupMembership membership;
     private final KafkaConsumerMembership kafkaConsumers;
@@ -121,15 +122,26 @@ public final class GroupStateMachine
             Limits limits,
             long nowMillis,
             long wallMillis) {
+        this(table, assignors, new TopicsSnapshot.Cache(authorizer), limits, nowMillis, wallMillis);
+    }
+
+    /** Creates a state machine that shares its snapshots of the topics with others. */
+    public GroupStateMachine(
+            GroupTable table,
+            AssignorRegistry assignors,
+            TopicsSnapshot.Cache snapshots,
+            Limits limits,
+            long nowMillis,
+            long wallMillis) {
         this.table = table;
-        this.authorizer = authorizer;
+        this.snapshots = snapshots;
         this.membership = new GroupMembership(table, assignors, limits);
         this.classic = new ClassicMembership(table, limits);
         this.mixed = new MixedGroups(table, membership, classic);
         this.kafkaConsumers = new KafkaConsumerMembership(table, membership, mixed);
         this.transactions = new TransactionalOffsets(table, nowMillis, wallMillis);
         this.commits = new OffsetCommits(table, classic, transactions, this::markInUse);
-        this.admission = new GroupAdmission(table, membership, classic.groups);
+        this.admission = new GroupAdmission(table, membership, kafkaConsumers, classic.groups);
         this.limits = limits;
         table.setLimits(limits);
         this.wallOffsetMillis = wallMillis - nowMillis;
@@ -144,7 +156,7 @@ public final class GroupStateMachine
 
     @Override
     public List<Capacity> capacities() {
-        return List.of(table.groupCount, table.bytes, classic.groups.capacity(), table.patternCost);
+        return List.of(table.groupCount, table.bytes, table.patternCost);
     }
 
     public GroupTable table() {
@@ -532,7 +544,8 @@ public final class GroupStateMachine
             ClusterMetadata metadata, long nowMillis) {
         readOnly = !metadata.role().acceptsWrites();
         gaps = metadata.offsetGaps();
-        TopicsSnapshot now = TopicsSnapshot.of(metadata, authorizer);
+        transactions.storesOwners = metadata.featureLevel() >= FeatureRange.OWNERSHIP_LEVEL;
+        TopicsSnapshot now = snapshots.of(metadata);
         if (topics != TopicsSnapshot.NONE && now.hasSameTopics(topics) && security.equals(metadata.security())) {
             return StateChange.none();
         }
@@ -566,6 +579,8 @@ public final class GroupStateMachine
         if (nowMillis >= checkedMillis + limits.checkIntervalMillis()) {
             checkedMillis = nowMillis;
             expireEmptyGroups(decision);
+            transactions.evict(decision);
+            membership.completeAssignments(decision);
             if (nowMillis >= subscriptionsCheckAtMillis && !readOnly) {
                 subscriptionsCheckAtMillis = nowMillis + limits.emptyRecordIntervalMillis();
                 List.copyOf(table.groups().values()).stream()
@@ -583,7 +598,7 @@ public final class GroupStateMachine
      */
     private void expireEmptyGroups(DecisionBuilder decision) {
         long wallMillis = decision.nowMillis + wallOffsetMillis;
-        boolean isCrowded = table.groups().size() > table.groupCount.limit() / 4;
+        boolean hasManyGroups = table.groups().size() > table.groupCount.limit() / 4;
         for (Map.Entry<String, Long> since : List.copyOf(emptySince.entrySet())) {
             ConsumerGroup group = table.group(since.getKey()).orElseThrow();
             boolean isCopy = readOnly ? !group.offsets().isEmpty() : group.emptySinceMillis() == NOT_STARTED;
@@ -598,6 +613,8 @@ public final class GroupStateMachine
             boolean isUnused = group.offsets().isEmpty()
                     && !group.isDamaged()
                     && group.timeouts().equals(StoredConsumerTimeouts.getDefaultInstance());
+            boolean isCrowded = hasManyGroups
+                    || table.bytes.available(group.principalOf(ConsumerGroup.CREATOR)) < table.bytes.limit() / 4;
             long limit = Math.min(
                     limits.offsetsRetentionMillis(), !isUnused ? Long.MAX_VALUE : isCrowded ? 0 : UNUSED_MILLIS_MAX);
             if (Math.max(running, wallMillis - sinceMillis) >= limit) {

@@ -8,7 +8,9 @@ import io.millrace.node.capacity.Owner;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
@@ -26,8 +28,11 @@ public final class GroupTable {
 
     final Capacity groupCount = new Capacity("consumer_groups", () -> groupsMax);
 
-    /** Estimated heap. A member counts for its own principal, and offsets count for the group's creator. */
-    final Capacity bytes = new Capacity("consumer_group_bytes", () -> bytesMax);
+    /**
+     * The estimated heap size of all state. A member and a marker count for their own principals, a classic group for
+     * its oldest member, and the rest of a group for its creator.
+     */
+    final Capacity bytes = new Capacity("consumer_group_bytes", () -> bytesMax, 1);
 
     /** The work for each character of a new topic's name. A principal pays once per group for each pattern. */
     final Capacity patternCost = new Capacity("subscription_pattern_cost", 4_000);
@@ -37,39 +42,47 @@ public final class GroupTable {
         bytesMax = limits.bytesMax();
     }
 
-    /** New partitions enlarge assignments without a request that could be refused. That stops at 60% of the limit. */
-    boolean isFarAboveShare(Owner owner) {
-        return !owner.exempt() && bytes.heldBy(owner) > bytes.limit() / 5 * 3;
-    }
-
     /**
      * Applies a record. Accepts records in any state, because a truncated log may start in the middle of a group's
      * history.
      */
     public void apply(KeyedRecord<StoredGroupRecord> record) {
         String name = GroupRecords.groupOf(record.key());
-        charge(name, record.value(), -1);
+        // Other threads read the pool, so it gets only the differences.
+        Map<Owner, Long> growth = new HashMap<>();
+        charge(name, record.value(), -1, growth);
         change(name, record.value());
-        charge(name, record.value(), 1);
+        charge(name, record.value(), 1, growth);
+        growth.values().removeIf(amount -> amount == 0);
+        growth.forEach(bytes::add);
     }
 
-    /** Adds or subtracts the state that a record can change. */
-    private void charge(String name, StoredGroupRecord record, long sign) {
+    /** Adds or subtracts the state that a record can change. Its bytes are collected in {@code growth}. */
+    private void charge(String name, StoredGroupRecord record, long sign, Map<Owner, Long> growth) {
+        if (record.hasTransactionMarker() || record.hasTransactionMarkerTombstone()) {
+            long producerId = record.hasTransactionMarker()
+                    ? record.getTransactionMarker().getProducerId()
+                    : record.getTransactionMarkerTombstone();
+            transactions(name)
+                    .marker(producerId)
+                    .ifPresent(marker -> growth.merge(
+                            Owner.ofAccount(marker.getAccount()),
+                            sign * GroupTransactions.markerBytes(name, marker),
+                            Long::sum));
+        }
         ConsumerGroup group = groups.get(name);
         if (group == null) {
             return;
         }
         Owner creator = group.principalOf(ConsumerGroup.CREATOR);
         groupCount.add(creator, sign);
-        bytes.add(
-                creator,
-                sign * (group.offsetBytes() + transactions(group.name()).heapBytes()));
+        growth.merge(creator, sign * (group.heapBytes() + transactions(name).heapBytes()), Long::sum);
         Set<String> memberIds = record.hasGroupTombstone()
                 ? group.members().keySet()
                 : GroupRecords.memberIdOf(record).map(Set::of).orElse(Set.of());
         for (String id : memberIds) {
             group.member(id).ifPresent(member -> {
-                bytes.add(group.principalOf(id), sign * member.heapBytes());
+                growth.merge(group.principalOf(id), sign * member.heapBytes(name, id), Long::sum);
                 chargePattern(group, group.principalOf(id), member.settings().pattern(), sign);
             });
         }

@@ -2,13 +2,16 @@ package io.millrace.coordinator.group.state;
 
 import io.millrace.coordinator.format.StoredGroupRecord;
 import io.millrace.coordinator.format.StoredLastMarker;
+import io.millrace.coordinator.format.StoredOffset;
 import io.millrace.coordinator.format.StoredPendingOffset;
 import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.node.capacity.StateBytes;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -16,6 +19,14 @@ import org.jspecify.annotations.Nullable;
 /** The pending offsets and last markers of one group, by producer id, built from its coordinator records. */
 final class GroupTransactions {
     static final GroupTransactions NONE = new GroupTransactions("");
+
+    /** The heap size of a marker, with this object and the indexes of {@link TransactionalOffsets}. */
+    private static final int MARKER_BYTES = 640;
+
+    private static final int PENDING_OFFSET_BYTES = 400;
+
+    /** The heap size of this object without offsets, markers and strings. */
+    private static final int EMPTY_BYTES = 400;
 
     final String group;
 
@@ -57,7 +68,7 @@ final class GroupTransactions {
         long producerId = offset.getProducerId();
         pending.computeIfAbsent(producerId, first -> new TreeMap<>()).put(partition, offset);
         byPartition.computeIfAbsent(partition, first -> new TreeMap<>()).put(producerId, offset);
-        heapBytes += OffsetAndMetadata.of(offset.getOffset()).heapBytes();
+        heapBytes += pendingBytes(offset.getOffset());
     }
 
     /** Removes the pending offset that has the same producer and partition, if there is one. */
@@ -66,7 +77,7 @@ final class GroupTransactions {
         removeFrom(byPartition, partition, offset.getProducerId());
         StoredPendingOffset removed = removeFrom(pending, offset.getProducerId(), partition);
         if (removed != null) {
-            heapBytes -= OffsetAndMetadata.of(removed.getOffset()).heapBytes();
+            heapBytes -= pendingBytes(removed.getOffset());
         }
     }
 
@@ -80,14 +91,31 @@ final class GroupTransactions {
         return removed;
     }
 
+    /** Returns the heap size of the pending offsets. */
     long heapBytes() {
-        return heapBytes;
+        return hasPending() ? emptyBytes(group) + heapBytes : 0;
+    }
+
+    /** Returns the bytes that a group's first pending offset needs in addition to its own. */
+    static long emptyBytes(String group) {
+        return EMPTY_BYTES + StateBytes.of(group);
+    }
+
+    static long pendingBytes(StoredOffset offset) {
+        return PENDING_OFFSET_BYTES + StateBytes.of(offset.getMetadata());
+    }
+
+    static long markerBytes(String group, StoredLastMarker marker) {
+        return MARKER_BYTES + StateBytes.of(group) + StateBytes.of(marker.getAccount());
+    }
+
+    Optional<StoredLastMarker> marker(long producerId) {
+        return Optional.ofNullable(lastMarkers.get(producerId));
     }
 
     List<KeyedRecord<StoredGroupRecord>> records() {
         List<KeyedRecord<StoredGroupRecord>> records = new ArrayList<>();
-        lastMarkers.forEach((id, it) ->
-                records.add(GroupRecords.marker(group, id, it.getTransactionNumber(), it.getWrittenMillis())));
+        lastMarkers.values().forEach(marker -> records.add(GroupRecords.marker(group, marker)));
         pending().forEach(offset -> records.add(GroupRecords.pendingOffset(group, offset)));
         return records;
     }

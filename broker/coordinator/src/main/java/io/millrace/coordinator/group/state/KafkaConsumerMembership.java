@@ -122,7 +122,7 @@ final class KafkaConsumerMembership {
      */
     private Optional<ApiError> renew(
             SessionTracker.Key key, ConsumerHeartbeat heartbeat, Member member, DecisionBuilder decision) {
-        MemberSettings settings = settings(heartbeat, heartbeat.getEpoch() == 0 ? NO_SETTINGS : member.settings());
+        MemberSettings settings = requestedBy(heartbeat, Optional.of(member));
         if (!settings.equals(member.settings())) {
             Optional<ApiError> problem = members.validate(settings, member.settings());
             if (problem.isPresent()) {
@@ -134,6 +134,15 @@ final class KafkaConsumerMembership {
         sessions.renew(key, decision.nowMillis + settings.sessionTimeoutMillis());
         sessions.observeEpoch(key, heartbeat.getEpoch());
         return Optional.empty();
+    }
+
+    /** Returns the settings that a heartbeat gives to a member, which is absent if the heartbeat is a new join. */
+    MemberSettings requestedBy(ConsumerHeartbeat heartbeat, Optional<Member> member) {
+        return settings(
+                heartbeat,
+                member.filter(known -> heartbeat.getEpoch() != 0)
+                        .map(Member::settings)
+                        .orElse(NO_SETTINGS));
     }
 
     /** Returns the settings after a heartbeat, in which an absent value means that it is unchanged. */
@@ -156,7 +165,7 @@ final class KafkaConsumerMembership {
     }
 
     /** Returns the topics that a heartbeat subscribes to, or empty if they are unchanged. */
-    static Optional<SortedSet<String>> newTopics(ConsumerHeartbeat heartbeat) {
+    private static Optional<SortedSet<String>> newTopics(ConsumerHeartbeat heartbeat) {
         return heartbeat.hasTopics()
                 ? Optional.of(new TreeSet<>(heartbeat.getTopics().getNamesList()))
                 : Optional.empty();

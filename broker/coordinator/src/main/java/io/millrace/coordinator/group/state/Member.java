@@ -5,16 +5,17 @@ import io.millrace.coordinator.format.StoredGrant;
 import io.millrace.coordinator.format.StoredKafkaConsumer;
 import io.millrace.coordinator.format.StoredMember;
 import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.node.capacity.StateBytes;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /**
  * The coordinator's state of one member.
@@ -43,6 +44,17 @@ public record Member(
         boolean temporarilyLeft,
         Optional<StoredKafkaConsumer> kafkaConsumer,
         Optional<StoredClient> nativeClient) {
+
+    /** The heap size of a partition in the target, including its grant. */
+    static final long TARGET_PARTITION_BYTES = 128;
+
+    private static final long HELD_PARTITION_BYTES = 64;
+
+    /** The heap size of a member with its session and principal, without other strings. */
+    private static final long MEMBER_BYTES = 1_024;
+
+    /** The session, its deadline and a waiting heartbeat each have a copy of the group's name and the member id. */
+    private static final int KEY_COPIES = 3;
 
     /**
      * A partition that a member holds.
@@ -156,12 +168,22 @@ public record Member(
     }
 
     /** Returns the estimated heap size of a member that has no partitions. */
-    static long heapBytes(Set<String> topics) {
-        return 2_048 + topics.stream().mapToLong(topic -> 80L + topic.length()).sum();
+    static long heapBytes(String group, String id, MemberSettings settings, String clientId, String clientHost) {
+        return MEMBER_BYTES
+                + KEY_COPIES * (StateBytes.of(group) + StateBytes.of(id))
+                + 2 * StateBytes.of(id) // in the group's members and principals
+                + settings.heapBytes()
+                + StateBytes.of(clientId)
+                + StateBytes.of(clientHost);
     }
 
-    long heapBytes() {
-        return heapBytes(settings.topics()) + 128L * target.size();
+    long heapBytes(String group, String id) {
+        long leaving = Stream.concat(owned.stream(), revoking.stream())
+                .filter(held -> !target.contains(held.partition()))
+                .count();
+        return heapBytes(group, id, settings, clientId(), clientHost())
+                + TARGET_PARTITION_BYTES * target.size()
+                + HELD_PARTITION_BYTES * leaving;
     }
 
     /** Returns the client id in any protocol, or an empty string. */

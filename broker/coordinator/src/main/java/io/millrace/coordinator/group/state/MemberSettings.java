@@ -3,6 +3,7 @@ package io.millrace.coordinator.group.state;
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.StoredMember;
 import io.millrace.coordinator.format.StoredSubscriber;
+import io.millrace.node.capacity.StateBytes;
 import java.util.Collections;
 import java.util.Optional;
 import java.util.SortedSet;
@@ -25,6 +26,14 @@ public record MemberSettings(
         long sessionTimeoutMillis,
         long rebalanceTimeoutMillis,
         Optional<Subscriber> subscriber) {
+
+    private static final int TOPIC_BYTES = 40;
+
+    /** The matches of a pattern, at one bit for each of 16,000 topics. The compiled pattern is not kept. */
+    private static final int MATCHES_BYTES = 2_048;
+
+    /** A pattern's text is kept in the member's settings, with its matches, and with the count of its uses. */
+    private static final int PATTERN_COPIES = 3;
 
     /**
      * The client that sent a subscription.
@@ -94,5 +103,19 @@ public record MemberSettings(
 
     boolean isStatic() {
         return !instanceId.isEmpty();
+    }
+
+    /** Returns the estimated heap size of the parts whose size varies. */
+    long heapBytes() {
+        return topics.stream()
+                        .mapToLong(topic -> TOPIC_BYTES + StateBytes.of(topic))
+                        .sum()
+                + (pattern.isEmpty() ? 0 : MATCHES_BYTES + PATTERN_COPIES * StateBytes.of(pattern))
+                + StateBytes.of(instanceId)
+                + StateBytes.of(rack)
+                + StateBytes.of(assignor)
+                + subscriber
+                        .map(it -> StateBytes.of(it.user()) + StateBytes.of(it.host()))
+                        .orElse(0L);
     }
 }

@@ -2,6 +2,7 @@ package io.millrace.coordinator.group.state;
 
 import io.millrace.coordinator.format.StoredOffset;
 import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.node.capacity.StateBytes;
 import io.millrace.protocol.PartitionKey;
 
 /**
@@ -48,6 +49,6 @@ public record OffsetAndMetadata(long offset, String metadata, int leaderEpoch, l
 
     /** Returns the estimated heap size of a stored offset. */
     long heapBytes() {
-        return 128 + 2L * metadata.length();
+        return 128 + StateBytes.of(metadata);
     }
 }

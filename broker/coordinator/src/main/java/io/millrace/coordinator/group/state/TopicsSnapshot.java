@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /** The part of the cluster metadata that groups need. It excludes internal topics, which cannot be subscribed to. */
 public final class TopicsSnapshot {
@@ -31,6 +32,25 @@ public final class TopicsSnapshot {
     public record Topic(String name, long id, List<Set<String>> racks) {
         public Topic {
             racks = racks.stream().map(Set::copyOf).toList();
+        }
+    }
+
+    /** The latest snapshot, which the coordinators of a broker share. Thread-safe. */
+    public static final class Cache {
+        private final Authorizer authorizer;
+        private @Nullable ClusterMetadata source;
+        private TopicsSnapshot latest = NONE;
+
+        public Cache(Authorizer authorizer) {
+            this.authorizer = authorizer;
+        }
+
+        synchronized TopicsSnapshot of(ClusterMetadata metadata) {
+            if (!metadata.equals(source)) {
+                latest = TopicsSnapshot.of(metadata, authorizer);
+                source = metadata;
+            }
+            return latest;
         }
     }
 

@@ -7,15 +7,20 @@ import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.format.StoredLastMarker;
 import io.millrace.coordinator.format.StoredPendingOffset;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.capacity.StateBytes;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.TransactionError;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -25,12 +30,14 @@ import java.util.stream.Stream;
  * <p>A group accepts offsets and markers only with a higher transaction number than the producer's last marker. Delayed
  * offsets therefore cannot stay pending for ever or join the next transaction. As in Kafka, the offset that was written
  * last wins, in whichever order the transactions end.
+ *
+ * <p>A marker cannot be refused, so an owner with too many loses its own oldest ones. If delayed offsets arrive after
+ * that, they stay pending until the producer's next marker or the check for orphaned transactions discards them.
  */
 final class TransactionalOffsets {
     /** How long a marker is remembered: much longer than any request is in flight. */
     static final long MARKER_RETENTION_MILLIS = 24 * 3_600_000L;
 
-    private static final int MARKERS_PER_COORDINATOR_MAX = 100_000;
     /** A marker commits its offsets in one write, which must fit into a replication message. */
     private static final int PENDING_BYTES_PER_GROUP_MAX = 3 << 20;
 
@@ -45,9 +52,22 @@ final class TransactionalOffsets {
         }
     }
 
+    private record Remembered(long deadlineMillis, Owner owner, long bytes) {}
+
+    /** The markers of one owner, oldest first. */
+    private static final class OwnMarkers {
+        final Set<Producer> producers = new LinkedHashSet<>();
+        long bytes;
+    }
+
     private final GroupTable table;
-    /** When each remembered marker expires, earliest first. */
-    private final Map<Producer, Long> markerDeadlines = new LinkedHashMap<>();
+    /** The remembered markers, in the order in which they expire. */
+    private final Map<Producer, Remembered> markers = new LinkedHashMap<>();
+
+    private final Map<Owner, OwnMarkers> markersByOwner = new LinkedHashMap<>();
+
+    /** Whether the feature level allows a marker to name its owner. */
+    boolean storesOwners;
 
     private final long wallOffsetMillis;
 
@@ -138,9 +158,16 @@ final class TransactionalOffsets {
                 decision.emit(GroupRecords.offset(group, own.getOffset()));
             }
         }
-        decision.emit(GroupRecords.marker(
-                group, end.getProducerId(), end.getTransactionNumber(), decision.nowMillis + wallOffsetMillis));
-        remember(new Producer(group, end.getProducerId()), decision.nowMillis);
+        StoredLastMarker marker = StoredLastMarker.newBuilder()
+                .setProducerId(end.getProducerId())
+                .setTransactionNumber(end.getTransactionNumber())
+                .setWrittenMillis(decision.nowMillis + wallOffsetMillis)
+                .setAccount(storesOwners ? end.getAccount() : "")
+                .build();
+        decision.emit(GroupRecords.marker(group, marker));
+        // Shares the table's copy of the name.
+        remember(new Producer(table.transactions(group).group, end.getProducerId()), decision.nowMillis);
+        evict(Owner.ofAccount(marker.getAccount()), decision);
         expire(decision);
     }
 
@@ -189,24 +216,58 @@ final class TransactionalOffsets {
                 .toList();
     }
 
+    /** Indexes a marker that is in the table. */
     private void remember(Producer producer, long nowMillis) {
-        markerDeadlines.remove(producer);
-        markerDeadlines.put(producer, nowMillis + MARKER_RETENTION_MILLIS);
+        unindex(producer);
+        StoredLastMarker marker =
+                table.transactions(producer.group()).marker(producer.id()).orElseThrow();
+        Owner owner = Owner.ofAccount(marker.getAccount());
+        long bytes = GroupTransactions.markerBytes(producer.group(), marker);
+        markers.put(producer, new Remembered(nowMillis + MARKER_RETENTION_MILLIS, owner, bytes));
+        OwnMarkers own = markersByOwner.computeIfAbsent(owner, first -> new OwnMarkers());
+        own.producers.add(producer);
+        own.bytes += bytes;
+    }
+
+    private void unindex(Producer producer) {
+        Remembered known = markers.remove(producer);
+        if (known != null) {
+            markersByOwner.computeIfPresent(known.owner(), (owner, own) -> {
+                own.producers.remove(producer);
+                own.bytes -= known.bytes();
+                return own.producers.isEmpty() ? null : own;
+            });
+        }
+    }
+
+    private void forget(Producer producer, DecisionBuilder decision) {
+        unindex(producer);
+        decision.emit(GroupRecords.markerTombstone(producer.group(), producer.id()));
+    }
+
+    /** Evicts the markers of all owners whose shares have become too small for them. */
+    void evict(DecisionBuilder decision) {
+        List.copyOf(markersByOwner.keySet()).forEach(owner -> evict(owner, decision));
+    }
+
+    /** Forgets an owner's oldest markers while they take too much of its share. Its newest one always stays. */
+    private void evict(Owner owner, DecisionBuilder decision) {
+        OwnMarkers own = Objects.requireNonNull(markersByOwner.get(owner));
+        while (own.producers.size() > 1 && own.bytes > StateBytes.evictableMax(table.bytes, owner)) {
+            forget(own.producers.iterator().next(), decision);
+        }
     }
 
     OptionalLong nextDeadlineMillis() {
-        return markerDeadlines.isEmpty()
+        return markers.isEmpty()
                 ? OptionalLong.empty()
-                : OptionalLong.of(markerDeadlines.values().iterator().next());
+                : OptionalLong.of(markers.values().iterator().next().deadlineMillis());
     }
 
-    /** Forgets the markers that have expired, and the oldest ones if there are too many. */
+    /** Forgets the markers that have expired. */
     void expire(DecisionBuilder decision) {
-        while (markerDeadlines.size() > MARKERS_PER_COORDINATOR_MAX
-                || nextDeadlineMillis().stream().anyMatch(deadline -> deadline <= decision.nowMillis)) {
-            Producer oldest = markerDeadlines.keySet().iterator().next();
-            markerDeadlines.remove(oldest);
-            decision.emit(GroupRecords.markerTombstone(oldest.group(), oldest.id()));
+        while (nextDeadlineMillis().stream().anyMatch(deadline -> deadline <= decision.nowMillis)) {
+            forget(markers.keySet().iterator().next(), decision);
         }
     }
 }

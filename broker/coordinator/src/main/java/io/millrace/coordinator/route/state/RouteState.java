@@ -63,6 +63,9 @@ final class RouteState {
     /** Why the route has stopped permanently, or empty. It is derived again after each load. */
     String failure = "";
 
+    /** The heap of the pending writes of all tasks. */
+    long writeBytes;
+
     RouteState(String name) {
         this.name = name;
     }

@@ -2,6 +2,7 @@ package io.millrace.coordinator.route.state;
 
 import static io.millrace.coordinator.runtime.InvariantViolation.check;
 
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.RouteCommand;
@@ -18,6 +19,7 @@ import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
+import io.millrace.node.capacity.StateBytes;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.DeliveryError;
 import io.millrace.node.error.RequestError;
@@ -60,6 +62,15 @@ public final class RouteStateMachine
     /** Each source partition holds one of the runtime's 1,024 effects in flight. */
     public static final int SOURCE_PARTITIONS_MAX = 1_000;
 
+    /** The heap of a route with the longest filter, and with one pending write, so that it can always make progress. */
+    private static final long ROUTE_BYTES = 40 << 10;
+
+    /** The heap of a task with its step in flight. */
+    private static final long PARTITION_BYTES = 2 << 10;
+
+    private static final int PENDING_OFFSET_BYTES = 12;
+    private static final int REJECTION_BYTES = 64;
+
     private static final long TICK_MILLIS = 1_000;
 
     /** The totals over all routes, and the names of those whose owners lack a right, as of the last tick. */
@@ -71,10 +82,14 @@ public final class RouteStateMachine
     private final NavigableMap<String, RouteState> routes = new TreeMap<>();
 
     /** Invariant: each owner holds one slot for each of its routes. */
-    private final Capacity routeSlots = new Capacity("routes", ROUTES_MAX);
+    private final Capacity routeSlots = new Capacity("routes", () -> ROUTES_MAX, ROUTE_BYTES);
 
     /** Invariant: each owner holds one slot for each of its tasks and {@link #orphanedSteps}. */
-    private final Capacity partitionSlots = new Capacity("route_partitions", SOURCE_PARTITIONS_MAX);
+    private final Capacity partitionSlots =
+            new Capacity("route_partitions", () -> SOURCE_PARTITIONS_MAX, PARTITION_BYTES);
+
+    /** Invariant: each owner holds the {@link RouteState#writeBytes} of its routes. */
+    private final Capacity writeBytes = new Capacity("route_write_bytes", HeapBudget.COORDINATOR_STATE::bytes, 1);
 
     /** The steps in flight of deleted routes. Each keeps its slot, or one owner could occupy all effects in flight. */
     private final Map<StepKey, Owner> orphanedSteps = new HashMap<>();
@@ -94,7 +109,7 @@ public final class RouteStateMachine
 
     @Override
     public List<Capacity> capacities() {
-        return List.of(routeSlots, partitionSlots);
+        return List.of(routeSlots, partitionSlots, writeBytes);
     }
 
     /** Applies a record. Progress without a definition precedes a checkpoint in a truncated log, and is ignored. */
@@ -109,7 +124,19 @@ public final class RouteStateMachine
         if (route != null) {
             routeSlots.add(route.owner(), sign);
             partitionSlots.add(route.owner(), sign * route.tasks.size());
+            writeBytes.add(route.owner(), sign * route.writeBytes);
         }
+    }
+
+    private static long bytesOfWrite(Progress progress) {
+        return bytesOfWrite(progress.getPendingDeltasCount(), progress.getRejectionsMap());
+    }
+
+    private static long bytesOfWrite(int offsets, Map<Long, String> rejections) {
+        return (long) PENDING_OFFSET_BYTES * offsets
+                + rejections.values().stream()
+                        .mapToLong(reason -> REJECTION_BYTES + StateBytes.of(reason))
+                        .sum();
     }
 
     private void apply(String name, StoredRouteRecord record) {
@@ -119,7 +146,9 @@ public final class RouteStateMachine
                 RouteState route = routes.get(name);
                 Progress progress = record.getProgress();
                 if (route != null) {
-                    route.tasks.computeIfAbsent(progress.getPartition(), p -> new Task()).progress = progress;
+                    Task task = route.tasks.computeIfAbsent(progress.getPartition(), p -> new Task());
+                    route.writeBytes += bytesOfWrite(progress) - bytesOfWrite(task.progress);
+                    task.progress = progress;
                 }
             }
             case DELETED -> routes.remove(name);
@@ -332,6 +361,10 @@ public final class RouteStateMachine
         } else if (result instanceof StepResult.Scanned scan) {
             task.problem = "";
             task.endOffset = scan.endOffset();
+            if (route.writeBytes > 0
+                    && bytesOfWrite(scan.selected().size(), scan.rejections()) > writeBytes.available(route.owner())) {
+                return; // The next tick repeats the scan. Without memory, a route writes one partition at a time.
+            }
             // A scan that was in flight at the pause is discarded, so that no write starts after the pause.
             if (!route.definition.getPaused() && scan.nextOffset() > task.progress.getNextOffset()) {
                 recordScan(route, task, scan);

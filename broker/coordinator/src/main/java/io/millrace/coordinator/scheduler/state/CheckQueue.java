@@ -1,6 +1,9 @@
 package io.millrace.coordinator.scheduler.state;
 
 import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.capacity.StateBytes;
 import java.util.ArrayDeque;
 import java.util.Collections;
 import java.util.HashMap;
@@ -31,7 +34,15 @@ final class CheckQueue {
         }
     }
 
-    private record Waiter(Producers producers, String waitKey, long untilMillis) {}
+    private record Waiter(Producers producers, String waitKey, Owner owner, long untilMillis) {
+        private static final int FIXED_BYTES = 200;
+
+        long bytes() {
+            return FIXED_BYTES + StateBytes.of(producers.group()) + StateBytes.of(waitKey);
+        }
+    }
+
+    private final Capacity bytes;
 
     /** The PREPARED entries that are not open, by the time of their next check. */
     private final NavigableSet<IndexEntry> scheduled = new TreeSet<>(IndexEntries.BY_TIME);
@@ -41,6 +52,11 @@ final class CheckQueue {
 
     /** Oldest first. A wait may have ended already, in which case the runtime drops its completion. */
     private final ArrayDeque<Waiter> waiters = new ArrayDeque<>();
+
+    /** @param bytes is charged for the waiters */
+    CheckQueue(Capacity bytes) {
+        this.bytes = bytes;
+    }
 
     void add(IndexEntry entry) {
         scheduled.add(entry);
@@ -74,21 +90,38 @@ final class CheckQueue {
         return Batches.prefix(open.getOrDefault(producers, Collections.emptyNavigableSet()), countMax, entry -> true);
     }
 
-    /** Adds a waiter. At the limit, the oldest one is dropped, and finds its checks when its wait ends. */
-    void await(Producers producers, String waitKey, long nowMillis) {
-        while (!waiters.isEmpty()
-                && (waiters.size() >= WAITERS_MAX || waiters.getFirst().untilMillis() < nowMillis)) {
-            waiters.removeFirst();
+    /**
+     * Adds a waiter if its owner has the memory. At the limit on waiters, the oldest one is dropped. A poll without a
+     * waiter finds its checks when its wait ends.
+     */
+    void await(Producers producers, String waitKey, Owner owner, long nowMillis) {
+        expireWaiters(nowMillis);
+        Waiter waiter = new Waiter(producers, waitKey, owner, nowMillis + SchedulerStateMachine.WAIT_MILLIS_MAX);
+        if (bytes.tryAdd(owner, waiter.bytes())) {
+            waiters.add(waiter);
         }
-        waiters.add(new Waiter(producers, waitKey, nowMillis + SchedulerStateMachine.WAIT_MILLIS_MAX));
+        if (waiters.size() > WAITERS_MAX) {
+            release(waiters.removeFirst());
+        }
+    }
+
+    void expireWaiters(long nowMillis) {
+        while (!waiters.isEmpty() && waiters.getFirst().untilMillis() < nowMillis) {
+            release(waiters.removeFirst());
+        }
+    }
+
+    private void release(Waiter waiter) {
+        bytes.add(waiter.owner(), -waiter.bytes());
     }
 
     /** Removes the waiters whose group has checks, and returns their keys. */
     List<String> wake() {
         Predicate<Waiter> ready = waiter -> hasChecks(waiter.producers());
-        List<String> keys = waiters.stream().filter(ready).map(Waiter::waitKey).toList();
+        List<Waiter> woken = waiters.stream().filter(ready).toList();
+        woken.forEach(this::release);
         waiters.removeIf(ready);
-        return keys;
+        return woken.stream().map(Waiter::waitKey).toList();
     }
 
     private void close(IndexEntry entry) {

@@ -4,9 +4,11 @@ import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
 import io.millrace.coordinator.format.StoredSchedulerRecord.PayloadRange;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * The accounting of the payload partition, which decides what to truncate and what to copy forward. Not thread-safe.
@@ -18,6 +20,10 @@ final class PayloadSpace {
             : Long.compare(a.getId(), b.getId()));
 
     private long liveBytes;
+
+    /** The same sum for each target topic. Other threads read it. */
+    final Map<Long, Long> liveBytesByTopicId = new ConcurrentHashMap<>();
+
     private long garbageBytes;
 
     /** Invariant: it never falls, and never advances past a live payload. */
@@ -40,13 +46,19 @@ final class PayloadSpace {
 
     void add(IndexEntry entry) {
         live.add(entry);
-        liveBytes += entry.getSizeBytes();
+        count(entry, entry.getSizeBytes());
         endOffset = Math.max(endOffset, entry.getPayloadOffset() + 1);
     }
 
     void remove(IndexEntry entry) {
         live.remove(entry);
-        liveBytes -= entry.getSizeBytes();
+        count(entry, -entry.getSizeBytes());
+    }
+
+    private void count(IndexEntry entry, long bytes) {
+        liveBytes += bytes;
+        liveBytesByTopicId.merge(entry.getTopicId(), bytes, Long::sum);
+        liveBytesByTopicId.remove(entry.getTopicId(), 0L);
     }
 
     /** Accounts for a payload that no entry needs. */

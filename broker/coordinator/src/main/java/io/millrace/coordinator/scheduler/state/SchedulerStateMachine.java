@@ -29,12 +29,16 @@ import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
+import io.millrace.node.capacity.SchedulerMemory;
+import io.millrace.node.capacity.StateBytes;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.DeliveryError;
 import io.millrace.node.error.RequestError;
 import io.millrace.protocol.standby.ClusterRole;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.SortedMap;
@@ -104,7 +108,7 @@ public final class SchedulerStateMachine
     // Derived from the table. Invariant: each unfinished entry is in either deliveries or checks, and is counted once
     // in payloads, weight and countsByTopic. A finished entry is in none of them.
     private final DeliveryQueues deliveries = new DeliveryQueues();
-    private final CheckQueue checks = new CheckQueue();
+    private final CheckQueue checks;
     private final PayloadSpace payloads;
     private final Capacity weight;
     private final SortedMap<Long, Long> countsByTopic = new TreeMap<>();
@@ -130,6 +134,7 @@ public final class SchedulerStateMachine
 
     public SchedulerStateMachine(SchedulerTable table, Limits limits, SchedulerClock clock, long nowMillis) {
         this.table = table;
+        this.checks = new CheckQueue(table.bytes);
         this.limits = limits;
         this.clock = clock;
         this.weight = new Capacity(CAPACITY, limits.pendingMax());
@@ -142,6 +147,11 @@ public final class SchedulerStateMachine
     /** Returns the number of unfinished messages. May be called from any thread. */
     public int pending() {
         return pending;
+    }
+
+    /** Returns a view of the payload bytes of unfinished messages, by topic id. May be used from any thread. */
+    public Map<Long, Long> payloadBytes() {
+        return Collections.unmodifiableMap(payloads.liveBytesByTopicId);
     }
 
     @Override
@@ -161,7 +171,7 @@ public final class SchedulerStateMachine
             case COMMIT -> respond(withEntry(topicId, command.getCommit(), this::commit), nowMillis);
             case DESCRIBE -> respond(withEntry(topicId, command.getDescribe(), entry -> found(entry)), nowMillis);
             case LIST_MESSAGES -> respond(list(topicId, command.getListMessages()), nowMillis);
-            case AWAIT_CHECKS -> awaitChecks(topicId, command.getAwaitChecks(), nowMillis);
+            case AWAIT_CHECKS -> awaitChecks(topicId, command.getAwaitChecks(), caller, nowMillis);
             case TAKE_CHECKS -> respond(takeChecks(command), nowMillis);
             case READ_PAGE -> respond(page(topicId, command.getReadPage()), nowMillis);
             case FIND_ALL -> respond(findAll(command.getFindAll()), nowMillis);
@@ -269,8 +279,8 @@ public final class SchedulerStateMachine
         Capacity cluster = new Capacity(CAPACITY, limits.pendingMax());
         cluster.add(caller, weight.heldBy(caller) + command.getOwnElsewhere());
         cluster.add(Owner.NONE, weight.used() + command.getLoadElsewhere() - cluster.used());
-        Optional<ApiError> full =
-                cluster.check(caller, added, new DeliveryError.TooManyScheduledMessages(limits.pendingMax()));
+        ApiError tooMany = new DeliveryError.TooManyScheduledMessages(limits.pendingMax());
+        Optional<ApiError> full = cluster.check(caller, added, tooMany).or(() -> checkMemory(command, caller, tooMany));
         if (acceptedMillis == 0) {
             return Optional.of(NO_TIME);
         } else if (isDeleted.test(topicId)) {
@@ -294,6 +304,23 @@ public final class SchedulerStateMachine
             }
         }
         return Optional.empty();
+    }
+
+    /** The error has the reason of {@code tooMany}, but names the memory that is full. */
+    private Optional<ApiError> checkMemory(SchedulerCommand.Store command, Owner caller, ApiError tooMany) {
+        long messageBytes =
+                SchedulerMemory.MESSAGE_BYTES + StateBytes.of(command.getHalf().getProducerGroup());
+        long added = SchedulerMemory.REQUEST_BYTES + messageBytes * command.getMessagesCount();
+        return table.bytes
+                .check(caller, added, tooMany)
+                .map(error -> error.equals(tooMany)
+                        ? new RequestError.FairShareExceeded(
+                                SchedulerTable.BYTES_CAPACITY,
+                                "",
+                                table.bytes.used() + added,
+                                table.bytes.limit(),
+                                tooMany)
+                        : error);
     }
 
     private SchedulerReply withEntry(long topicId, long id, Function<IndexEntry, SchedulerReply> action) {
@@ -340,12 +367,12 @@ public final class SchedulerStateMachine
     }
 
     private Decision<KeyedRecord<StoredSchedulerRecord>, SchedulerReply> awaitChecks(
-            long topicId, SchedulerCommand.AwaitChecks command, long nowMillis) {
+            long topicId, SchedulerCommand.AwaitChecks command, Owner caller, long nowMillis) {
         CheckQueue.Producers producers = new CheckQueue.Producers(topicId, command.getProducerGroup());
         if (checks.hasChecks(producers)) {
             return new Decision<>(StateChange.none(), DONE, Optional.empty());
         }
-        checks.await(producers, command.getWaitKey(), nowMillis);
+        checks.await(producers, command.getWaitKey(), caller, nowMillis);
         return new Decision<>(
                 StateChange.none(), DONE, Optional.of(new Decision.Deferral(command.getWaitKey(), WAIT_MILLIS_MAX)));
     }
@@ -574,6 +601,7 @@ public final class SchedulerStateMachine
             woken = openChecks(clusterMillis);
             startWrites(clusterMillis);
         }
+        checks.expireWaiters(nowMillis);
         cleanPayloads(nowMillis);
         long nextMillis = Math.min(deliveries.nextMillis(), checks.nextMillis());
         deadlineMillis = nextMillis == Long.MAX_VALUE || !role.acceptsWrites()
@@ -668,6 +696,7 @@ public final class SchedulerStateMachine
             deliveries.add(entry);
         }
         payloads.add(entry);
+        table.charge(entry, 1);
         weight.add(Owner.ofAccount(entry.getAccount()), isHalf(entry) ? HALF_WEIGHT : 1);
         countsByTopic.merge(entry.getTopicId(), 1L, Long::sum);
     }
@@ -679,6 +708,7 @@ public final class SchedulerStateMachine
             deliveries.remove(entry);
         }
         payloads.remove(entry);
+        table.charge(entry, -1);
         weight.add(Owner.ofAccount(entry.getAccount()), isHalf(entry) ? -HALF_WEIGHT : -1);
         countsByTopic.merge(entry.getTopicId(), -1L, Long::sum);
         countsByTopic.remove(entry.getTopicId(), 0L);
@@ -708,6 +738,11 @@ public final class SchedulerStateMachine
         records.clear();
         effects.clear();
         return output;
+    }
+
+    @Override
+    public List<Capacity> capacities() {
+        return List.of(table.bytes);
     }
 
     @Override

@@ -13,6 +13,10 @@ import io.millrace.coordinator.format.StoredSchedulerRecord.PayloadRange;
 import io.millrace.coordinator.format.StoredSchedulerRecord.Request;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.RecordCodec;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.capacity.SchedulerMemory;
+import io.millrace.node.capacity.StateBytes;
 import java.util.BitSet;
 import java.util.Collection;
 import java.util.Collections;
@@ -41,6 +45,8 @@ public final class SchedulerTable {
     public static final RecordCodec<KeyedRecord<StoredSchedulerRecord>> CODEC =
             RecordCodec.of(recordOf(List.of()).build(), SchedulerTable::validate);
 
+    static final String BYTES_CAPACITY = "scheduler_bytes";
+
     private static final int IDS_PER_KEY = 256;
     private static final int IDS_PER_PAGE = 16_384;
     private static final long RETRY_WINDOW_MILLIS = 3_600_000;
@@ -50,6 +56,9 @@ public final class SchedulerTable {
     private static final String COUNTERS = "c";
     private static final String MESSAGES = "m";
     private static final String REQUESTS = "r";
+
+    /** The heap of the scheduler. The table charges its history, and the state machine everything else. */
+    final Capacity bytes = new Capacity(BYTES_CAPACITY, SchedulerMemory::bytesMax, 1);
 
     private final int historyMax;
 
@@ -110,7 +119,10 @@ public final class SchedulerTable {
                             .build());
                 }
             }
-            case REQUEST -> rememberRequest(record.getRequest());
+            case REQUEST ->
+                rememberRequest(record.getRequest().toBuilder()
+                        .setAccount(record.getRequest().getAccount().intern())
+                        .build());
             case COUNTERS -> {
                 lastId = Math.max(lastId, record.getCounters().getLastId());
                 lastNumber = Math.max(lastNumber, record.getCounters().getLastNumber());
@@ -127,6 +139,7 @@ public final class SchedulerTable {
         if (requests.putIfAbsent(request.getFirstId(), request) != null) {
             return;
         }
+        bytes.add(Owner.ofAccount(request.getAccount()), SchedulerMemory.REQUEST_BYTES);
         requestsByKey.put(new UUID(request.getKeyHigh(), request.getKeyLow()), request);
         requestsByAccount
                 .computeIfAbsent(request.getAccount(), account -> new TreeSet<>())
@@ -143,6 +156,7 @@ public final class SchedulerTable {
                 : Collections.max(requestsByAccount.values(), Comparator.comparingInt(Set::size))
                         .first();
         Request request = Objects.requireNonNull(requests.remove(id));
+        bytes.add(Owner.ofAccount(request.getAccount()), -SchedulerMemory.REQUEST_BYTES);
         requestsByKey.remove(new UUID(request.getKeyHigh(), request.getKeyLow()), request);
         Objects.requireNonNull(requestsByAccount.get(request.getAccount())).remove(id);
         requestsByAccount.remove(request.getAccount(), Set.of());
@@ -153,15 +167,31 @@ public final class SchedulerTable {
             // A coordinator with a shorter history may have restored a message under an id that is still finished here.
             find(entry.getTopicId(), entry.getId())
                     .filter(IndexEntries::isFinished)
-                    .ifPresent(finished::remove);
+                    .ifPresent(this::forget);
             entries.remove(entry);
             entries.add(entry);
         }
         lastId = Math.max(lastId, entry.getId());
         lastNumber = Math.max(lastNumber, entry.getNumber());
-        if (isFinished(entry) && finished.add(entry) && finished.size() > historyMax) {
-            entries.remove(finished.pollFirst());
+        if (isFinished(entry) && finished.add(entry)) {
+            charge(entry, 1);
+            if (finished.size() > historyMax) {
+                forget(finished.first());
+            }
         }
+    }
+
+    private void forget(IndexEntry entry) {
+        entries.remove(entry);
+        if (finished.remove(entry)) {
+            charge(entry, -1);
+        }
+    }
+
+    /** Charges the heap of an entry to its sender, or releases it if the sign is -1. */
+    void charge(IndexEntry entry, int sign) {
+        long fixedBytes = isFinished(entry) ? SchedulerMemory.FINISHED_BYTES : SchedulerMemory.MESSAGE_BYTES;
+        bytes.add(Owner.ofAccount(entry.getAccount()), sign * (fixedBytes + StateBytes.of(entry.getProducerGroup())));
     }
 
     Optional<IndexEntry> find(long topicId, long id) {

@@ -55,7 +55,7 @@ final class SchemaTable {
     private Counter stored = Counter.getDefaultInstance();
 
     SchemaTable(long bytesMax) {
-        this.bytes = new Capacity("schema_bytes", bytesMax);
+        this.bytes = new Capacity("schema_bytes", () -> bytesMax, 1);
     }
 
     /** Returns the schema, which has no definition if it is unknown or permanently deleted. */
@@ -206,7 +206,10 @@ final class SchemaTable {
     }
 
     static long sizeOf(Schema schema) {
-        return schema.getSerializedSize() + ENTRY_BYTES * (1L + schema.getReferenceIdsCount());
+        // One character outside Latin-1 makes all characters of a string take two bytes.
+        String text = schema.getDefinition().getText();
+        long widening = text.chars().anyMatch(character -> character > 0xff) ? text.length() : 0;
+        return schema.getSerializedSize() + widening + ENTRY_BYTES * (1L + schema.getReferenceIdsCount());
     }
 
     /** Returns the size of one version, or of the settings, of a subject. */

@@ -6,8 +6,7 @@ import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.protocol.PartitionKey;
 import java.util.Arrays;
 import java.util.Comparator;
-import java.util.NavigableMap;
-import java.util.TreeMap;
+import java.util.List;
 
 /**
  * A queue of unfinished messages of one partition, of which the group keeps only the offsets. {@link LaneTable} changes
@@ -21,6 +20,10 @@ public final class Lane {
      */
     public record Id(Kind kind, int level, String fairnessKey, long keyHash, long retryAtMillis)
             implements Comparable<Id> {
+        /**
+         * The {@code retryAtMillis} of a flow's lane for retries whose backoff has ended. It is a time in the distant
+         * past, so the lane can be read at once, and its id differs from that of the flow's lane for new messages.
+         */
         public static final long DUE = 1;
 
         private static final Comparator<Id> ORDER = Comparator.comparing(Id::kind)
@@ -41,43 +44,72 @@ public final class Lane {
         }
     }
 
-    /** A part of a lane with ascending offsets. It is small, because each trim copies it. */
+    /**
+     * A part of a lane, with ascending offsets. A <i>trim</i> removes offsets from the front of a chunk, and copies the
+     * remaining ones, so the size of a chunk is limited.
+     *
+     * <p>With key order, a chunk also has a <i>fingerprint</i> of each of its record keys, which is the upper half of
+     * the key's hash. {@link LaneTable#holding} uses them to find the lane that holds a key.
+     */
     public static final class Chunk {
         private static final int BYTES_MAX = 2_048;
+        private static final int[] NO_FINGERPRINTS = new int[0];
         private static final int FINGERPRINTS_MAX = 1_024;
 
-        /** A fingerprint can last as long as its chunk, so even a single run must end. */
+        /**
+         * A run of consecutive offsets takes almost no bytes, so the other limits might never close its chunk. A
+         * fingerprint can stay until its chunk is removed, and new messages of that key must join the lane for as long.
+         * The number of messages is therefore limited too.
+         */
         private static final int MESSAGES_MAX = 65_536;
 
         public final Lane lane;
 
-        /** The constant fields. */
+        /** The constant fields, without the id and the partition. Chunks in different partitions can share it. */
         public final StoredLaneChunk header;
+
+        /** Boxed, because it is also the key in the map of all chunks. */
+        final Long id;
 
         /** Empty once the chunk is removed. */
         public OffsetRuns offsets;
 
+        /** The timestamp of the first message, or after a trim, of the last removed one. It gives the backlog's age. */
         public long timestampMillis;
-        int[] fingerprints = new int[0];
+
+        int[] fingerprints = NO_FINGERPRINTS;
         int fingerprintCount;
+        /** Whether offsets were removed from the front. Such a chunk accepts no more messages. */
         boolean trimmed;
-        /** Whether the fingerprints are ordered by the last message of each key. */
+        /**
+         * Whether the fingerprints are sorted by the position of each key's last message. If a trim leaves n messages,
+         * their keys are then among the last n fingerprints, and the others can be dropped.
+         */
         boolean isOrdered;
 
-        Chunk(Lane lane, StoredLaneChunk stored) {
+        Chunk(Lane lane, StoredLaneChunk stored, StoredLaneChunk header) {
             this.lane = lane;
-            this.header = stored.toBuilder()
-                    .clearOffsets()
-                    .clearKeyFingerprints()
-                    .clearOrderedMessages()
-                    .build();
+            this.header = header;
+            this.id = stored.getId();
             this.offsets = OffsetRuns.decode(stored.getOffsets());
             this.timestampMillis = stored.getTimestampMillis();
             this.isOrdered = offsets.count() > 0 && stored.getOrderedMessages() == offsets.count();
         }
 
+        static StoredLaneChunk headerOf(StoredLaneChunk stored) {
+            return stored.toBuilder()
+                    .clearId()
+                    .clearTopicId()
+                    .clearPartition()
+                    .clearTimestampMillis()
+                    .clearOffsets()
+                    .clearKeyFingerprints()
+                    .clearOrderedMessages()
+                    .build();
+        }
+
         public long id() {
-            return header.getId();
+            return id;
         }
 
         boolean accepts(StoredShareMessage message) {
@@ -108,12 +140,16 @@ public final class Lane {
             return at < last;
         }
 
+        /** Returns the size without the first bytes of the offsets, which the fixed cost of a chunk includes. */
         int sizeBytes() {
-            return offsets.sizeBytes() + Integer.BYTES * fingerprintCount;
+            return Math.max(0, offsets.sizeBytes() - OffsetRuns.INITIAL_BYTES) + Integer.BYTES * fingerprintCount;
         }
 
         public StoredLaneChunk toStored() {
             var stored = header.toBuilder()
+                    .setId(id)
+                    .setTopicId(lane.partition.topicId())
+                    .setPartition(lane.partition.partition())
                     .setOffsets(offsets.encode())
                     .setTimestampMillis(timestampMillis)
                     .setOrderedMessages(isOrdered ? offsets.count() : 0);
@@ -122,18 +158,25 @@ public final class Lane {
         }
     }
 
+    private static final Comparator<Chunk> BY_ID = Comparator.comparingLong(Chunk::id);
+
     public final PartitionKey partition;
     public final Id id;
-    public final NavigableMap<Long, Chunk> chunks = new TreeMap<>();
+    /** Ordered by id. It is an array, because a group can have 100,000 lanes with one chunk each. */
+    private Chunk[] chunks = new Chunk[0];
 
     // The remaining fields belong to LanePlanner, and are not stored.
 
-    /** The effect id of the latest rescan that has reached the lane. */
+    /** The effect id of the latest rescan that took messages from the lane. The lowest one is read first. */
     public long lastRescan;
 
-    /** Whether a rescan has ended before it reached the lane, because other lanes have used up its bytes. */
+    /**
+     * Whether the latest rescan took nothing from the lane, usually because it reached its byte limit at the lower
+     * offsets of other lanes. That could happen every time, so the lane then gets a rescan of its own.
+     */
     public boolean missed;
 
+    /** The lane is not read before this time, because its first message could not leave it at the latest rescan. */
     public long pausedUntilMillis;
 
     private long dueMillis;
@@ -154,6 +197,34 @@ public final class Lane {
     }
 
     public Chunk head() {
-        return chunks.firstEntry().getValue();
+        return chunks[0];
+    }
+
+    Chunk tail() {
+        return chunks[chunks.length - 1];
+    }
+
+    public List<Chunk> chunks() {
+        return Arrays.asList(chunks);
+    }
+
+    /** Returns whether the lane has ended. It is then no longer in its table. */
+    public boolean isEmpty() {
+        return chunks.length == 0;
+    }
+
+    /** Inserts a chunk by its id. That is usually at the end, but the replay of a checkpoint also adds older chunks. */
+    void add(Chunk chunk) {
+        int at = -Arrays.binarySearch(chunks, chunk, BY_ID) - 1;
+        chunks = Arrays.copyOf(chunks, chunks.length + 1);
+        System.arraycopy(chunks, at, chunks, at + 1, chunks.length - at - 1);
+        chunks[at] = chunk;
+    }
+
+    void remove(Chunk chunk) {
+        int at = Arrays.binarySearch(chunks, chunk, BY_ID);
+        Chunk[] rest = Arrays.copyOf(chunks, chunks.length - 1);
+        System.arraycopy(chunks, at + 1, rest, at, rest.length - at);
+        chunks = rest;
     }
 }

@@ -9,16 +9,23 @@ import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.agrona.collections.Int2ObjectHashMap;
 import org.jspecify.annotations.Nullable;
@@ -28,37 +35,91 @@ import org.jspecify.annotations.Nullable;
  * lane, is below its cursor, and is not tracked. With key order, a record key is in at most one lane of each kind.
  */
 public final class LaneTable {
-    // The costs in the unit of ShareLimits, which is one tracked message.
-    private static final int LANE_COST = 1;
-    private static final int CHUNK_COST = 2;
+    // The unit of ShareLimits is one tracked message. The sizes assume compressed references.
+    private static final int UNIT_BYTES = 400;
+
+    /** A {@link Lane}, its array of chunks, and its entries in its partition and among its siblings. */
+    private static final int LANE_BYTES = 144;
+
+    /** A {@link Chunk}, its {@link OffsetRuns}, and its entry in the map of all chunks. */
+    private static final int CHUNK_BYTES = 192;
+
+    /** {@link Siblings} with their id, their header and their fairness key. */
+    private static final int SIBLINGS_BYTES = 864;
+
+    /** A header that a chunk does not share with the siblings of its lane. */
+    private static final int HEADER_BYTES = 464;
+
+    /** The bytes of offsets and fingerprints that count as one tracked message. */
     private static final int BYTES_PER_UNIT = 100;
+    /** The entries in the hash tables of fingerprints that count as one tracked message. */
     private static final int FINGERPRINTS_PER_UNIT = 8;
 
     private static final int COMPACTION_SLOTS_MIN = 64;
 
+    private static final Comparator<Lane> BY_PARTITION = Comparator.comparing(lane -> lane.partition);
+
     private static final class PartitionLanes {
+        final PartitionKey key;
+
+        /** In the order of their turns, see {@link #nextOf(PartitionKey)}. */
         final Map<Lane.Id, Lane> lanes = new LinkedHashMap<>();
 
-        /** The newest chunk with each fingerprint. A collision only makes a message wait in another lane. */
+        /** The lanes of the kind LEVEL. Their number does not depend on the tenants or the record keys. */
+        final Set<Lane> levelLanes = new LinkedHashSet<>();
+
+        /**
+         * For each kind of lane, the newest chunk with each fingerprint. If two keys have the same fingerprint, the
+         * messages of one join the lane of the other. That can delay them, but keeps the order of both keys.
+         */
         private final Map<Kind, Int2ObjectHashMap<Chunk>> byFingerprint = new EnumMap<>(Kind.class);
+
+        PartitionLanes(PartitionKey key) {
+            this.key = key;
+        }
 
         Int2ObjectHashMap<Chunk> holders(Kind kind) {
             return byFingerprint.computeIfAbsent(kind, absent -> new Int2ObjectHashMap<>());
         }
     }
 
+    /** The lanes that have the same id in different partitions, and the objects that they share. */
+    private record Siblings(Lane.Id id, StoredLaneChunk header, List<Lane> lanes) {
+        /** Returns the index of the first lane at or after a partition. The lanes are sorted by partition. */
+        int indexOf(PartitionKey partition) {
+            int found = Collections.binarySearch(lanes, new Lane(partition, id), BY_PARTITION);
+            return found < 0 ? -found - 1 : found;
+        }
+    }
+
     private final NavigableMap<PartitionKey, PartitionLanes> partitions = new TreeMap<>();
     private final NavigableMap<Long, Chunk> chunks = new TreeMap<>();
 
-    /** Keeps producers from choosing keys that cluster in a hash table. It is odd, so it changes no result. */
+    /**
+     * A factor for the fingerprints in the hash tables, so that a producer cannot choose keys that collide there. It
+     * differs between brokers. The state machine stays deterministic, because multiplying by an odd number maps
+     * different fingerprints to different values.
+     */
     private final int salt = System.identityHashCode(this) | 1;
 
-    private final Map<Integer, Integer> lanesByLevel = new HashMap<>();
+    private final Map<Integer, Integer> idsByLevel = new HashMap<>();
+    private final Map<Lane.Id, Siblings> siblingsById = new HashMap<>();
+
+    // The marks, which show LanePlanner what may need a rescan. They are not stored, because the first periodic check
+    // of a new coordinator marks every lane.
+    private Set<Lane.Id> changedIds = new LinkedHashSet<>();
+    private final Set<PartitionKey> changedPartitions = new HashSet<>();
+
+    private final Map<Kind, Integer> idsByKind = new EnumMap<>(Kind.class);
+    private int ownHeaderCount;
     private int laneCount;
     private int fingerprintCount;
     private int sizeBytes;
 
-    /** The additions of one scan. Each applies at once, because the place of the next message depends on it. */
+    /**
+     * The additions to lanes that one scan, or one move of retries, makes. Each addition changes the table at once,
+     * because the place of the next message depends on it. The caller must log the record from {@link #finish}.
+     */
     public final class Appender {
         private final List<Chunk> created = new ArrayList<>();
         private final Map<Chunk, StoredLanes.Append.Builder> appends = new LinkedHashMap<>();
@@ -70,7 +131,7 @@ public final class LaneTable {
 
         public void add(PartitionKey partition, Lane.Id id, StoredShareMessage message, boolean keyOrdered) {
             Lane lane = find(partition, id);
-            Chunk tail = lane == null ? null : lane.chunks.lastEntry().getValue();
+            Chunk tail = lane == null ? null : lane.tail();
             if (tail == null || !tail.accepts(message)) {
                 boolean isKey = id.kind() == Kind.KEY;
                 var header = StoredLaneChunk.newBuilder()
@@ -150,17 +211,46 @@ public final class LaneTable {
                 stored.getFairnessKey(),
                 stored.getKeyHash(),
                 stored.getRetryAtMillis());
-        Lane lane = lanesOf(partition).lanes.computeIfAbsent(id, absent -> new Lane(partition, id));
-        if (lane.chunks.isEmpty()) {
-            laneCount++;
-            lanesByLevel.merge(id.level(), id.kind() == Kind.LEVEL ? 0 : 1, Integer::sum);
+        StoredLaneChunk header = Chunk.headerOf(stored);
+        Siblings siblings = siblingsById.computeIfAbsent(id, absent -> new Siblings(id, header, new ArrayList<>(1)));
+        Lane lane = find(partition, id);
+        if (lane == null) {
+            lane = open(lanesOf(partition), siblings);
         }
-        Chunk chunk = new Chunk(lane, stored);
-        lane.chunks.put(chunk.id(), chunk);
-        chunks.put(chunk.id(), chunk);
+        boolean sharesHeader = header.equals(siblings.header());
+        ownHeaderCount += sharesHeader ? 0 : 1;
+        Chunk chunk = new Chunk(lane, stored, sharesHeader ? siblings.header() : header);
+        lane.add(chunk);
+        chunks.put(chunk.id, chunk);
         sizeBytes += chunk.sizeBytes();
         stored.getKeyFingerprintsList().forEach(fingerprint -> addFingerprint(chunk, fingerprint));
         return chunk;
+    }
+
+    private Lane open(PartitionLanes all, Siblings siblings) {
+        Lane lane = new Lane(all.key, siblings.id());
+        if (siblings.lanes().isEmpty()) {
+            countId(lane.id, 1);
+        }
+        siblings.lanes().add(siblings.indexOf(lane.partition), lane);
+        all.lanes.put(lane.id, lane);
+        if (lane.id.kind() == Kind.LEVEL) {
+            all.levelLanes.add(lane);
+        }
+        laneCount++;
+        // The id needs no mark. A lane is opened because enough of its messages are tracked, and their delivery marks
+        // it.
+        changedPartitions.add(lane.partition);
+        return lane;
+    }
+
+    private void countId(Lane.Id id, int change) {
+        idsByKind.merge(id.kind(), change, Integer::sum);
+        idsByLevel.merge(id.level(), id.kind() == Kind.LEVEL ? 0 : change, Integer::sum);
+    }
+
+    private Siblings siblingsOf(Lane.Id id) {
+        return Objects.requireNonNull(siblingsById.get(id));
     }
 
     private void addOffset(Chunk chunk, long offset) {
@@ -209,14 +299,23 @@ public final class LaneTable {
         removeFingerprints(chunk, chunk.fingerprintCount);
         chunk.offsets = new OffsetRuns();
         chunks.remove(chunk.id());
-        lane.chunks.remove(chunk.id());
-        if (lane.chunks.isEmpty()) {
+        Siblings siblings = siblingsOf(lane.id);
+        ownHeaderCount -= chunk.header.equals(siblings.header()) ? 0 : 1;
+        lane.remove(chunk);
+        if (lane.isEmpty()) {
             laneCount--;
-            lanesByLevel.merge(lane.id.level(), lane.id.kind() == Kind.LEVEL ? 0 : -1, Integer::sum);
             all.lanes.remove(lane.id);
+            all.levelLanes.remove(lane);
+            siblings.lanes().remove(siblings.indexOf(lane.partition));
+        }
+        if (siblings.lanes().isEmpty()) {
+            countId(lane.id, -1);
+            siblingsById.remove(lane.id);
+            changedIds.remove(lane.id);
         }
         if (all.lanes.isEmpty()) {
             partitions.remove(lane.partition);
+            changedPartitions.remove(lane.partition);
         }
     }
 
@@ -228,7 +327,7 @@ public final class LaneTable {
     }
 
     private PartitionLanes lanesOf(PartitionKey partition) {
-        return partitions.computeIfAbsent(partition, absent -> new PartitionLanes());
+        return partitions.computeIfAbsent(partition, PartitionLanes::new);
     }
 
     private static int fingerprintOf(long keyHash) {
@@ -264,11 +363,95 @@ public final class LaneTable {
 
     /** Returns whether a partition has a lane that does not wait for a backoff. */
     public boolean hasReadable(PartitionKey partition, long nowMillis) {
-        return of(partition).stream().anyMatch(lane -> !lane.isDelayed(nowMillis));
+        Collection<Lane> levelLanes = levelLanes(partition); // Only these can wait for a backoff.
+        return of(partition).size() > levelLanes.size()
+                || levelLanes.stream().anyMatch(lane -> !lane.isDelayed(nowMillis));
+    }
+
+    public Collection<Lane> levelLanes(PartitionKey partition) {
+        PartitionLanes all = partitions.get(partition);
+        return all == null ? List.of() : all.levelLanes;
+    }
+
+    /**
+     * Marks the lanes of a tracked message's flow and record key. Call it when the status of the message changes,
+     * because those lanes may then need a rescan.
+     */
+    public void markLanesBehind(StoredShareMessage message) {
+        if (laneCount > 0) {
+            PartitionKey partition = new PartitionKey(message.getTopicId(), message.getPartition());
+            mark(partition, new Lane.Id(Kind.FLOW, message.getLevel(), message.getFairnessKey(), 0, 0));
+            mark(partition, new Lane.Id(Kind.FLOW, message.getLevel(), message.getFairnessKey(), 0, Lane.Id.DUE));
+            mark(partition, new Lane.Id(Kind.KEY, 0, "", message.getKeyHash(), 0));
+        }
+    }
+
+    /** Marks a partition and an id as changed, each only if it has lanes. */
+    public void mark(PartitionKey partition, Lane.Id id) {
+        if (id.kind() != Kind.LEVEL && siblingsById.containsKey(id)) {
+            changedIds.add(id);
+        }
+        mark(partition);
+    }
+
+    /** Marks a partition as changed, if it has lanes. */
+    public void mark(PartitionKey partition) {
+        if (partitions.containsKey(partition)) {
+            changedPartitions.add(partition);
+        }
+    }
+
+    public void markAll() {
+        partitions.forEach((partition, all) -> all.lanes.keySet().forEach(id -> mark(partition, id)));
+    }
+
+    /** Returns the marked ids, and removes their marks. */
+    public Set<Lane.Id> takeChangedIds() {
+        Set<Lane.Id> taken = changedIds;
+        changedIds = new LinkedHashSet<>();
+        return taken;
+    }
+
+    /** Returns whether a partition was marked, and removes its mark. */
+    public boolean takeMark(PartitionKey partition) {
+        return changedPartitions.remove(partition);
+    }
+
+    /** Returns the lanes with an id in the order of their partitions. It starts at a partition, and wraps around. */
+    public Iterator<Lane> withId(Lane.Id id, PartitionKey from) {
+        Siblings siblings = siblingsById.get(id);
+        if (siblings == null) {
+            return Collections.emptyIterator();
+        }
+        List<Lane> lanes = siblings.lanes();
+        int start = siblings.indexOf(from);
+        return IntStream.range(start, start + lanes.size())
+                .mapToObj(i -> lanes.get(i % lanes.size()))
+                .iterator();
+    }
+
+    /** Returns the lanes of a partition in turn, one for each call. There must be such a lane. */
+    public Lane nextOf(PartitionKey partition) {
+        Map<Lane.Id, Lane> lanes = lanesOf(partition).lanes;
+        Lane lane = lanes.values().iterator().next();
+        lanes.remove(lane.id);
+        lanes.put(lane.id, lane);
+        return lane;
+    }
+
+    /** Returns how many partitions have a lane with this id. */
+    public int partitionCount(Lane.Id id) {
+        Siblings siblings = siblingsById.get(id);
+        return siblings == null ? 0 : siblings.lanes().size();
+    }
+
+    /** Returns the number of lanes of one kind. Lanes with the same id count once. */
+    public int idCount(Kind kind) {
+        return idsByKind.getOrDefault(kind, 0);
     }
 
     public Stream<Chunk> chunksOf(PartitionKey partition) {
-        return of(partition).stream().flatMap(lane -> lane.chunks.values().stream());
+        return of(partition).stream().flatMap(lane -> lane.chunks().stream());
     }
 
     /** Returns the lowest offset in a partition's lanes, or the position of its cursor if it has none. */
@@ -286,20 +469,24 @@ public final class LaneTable {
         return chunks.isEmpty() ? 0 : chunks.lastKey();
     }
 
-    /** Returns how many lanes share the read-ahead of a level. Those of record keys count for level 0. */
-    public int laneCount(int level) {
-        return lanesByLevel.getOrDefault(level, 0);
+    /**
+     * Returns how many ids of flow lanes a level has. They share the level's read-ahead. The lanes of record keys have
+     * no level, and are counted in level 0.
+     */
+    public int idCount(int level) {
+        return idsByLevel.getOrDefault(level, 0);
     }
 
     public int laneCount() {
         return laneCount;
     }
 
-    /** Returns the number of tracked messages that take about as much heap. */
+    /** Returns the heap of all lanes. The unit is the heap of one tracked message. */
     public int cost() {
-        return laneCount * LANE_COST
-                + chunks.size() * CHUNK_COST
-                + sizeBytes / BYTES_PER_UNIT
-                + fingerprintCount / FINGERPRINTS_PER_UNIT;
+        long objectBytes = (long) LANE_BYTES * laneCount
+                + (long) CHUNK_BYTES * chunks.size()
+                + (long) SIBLINGS_BYTES * siblingsById.size()
+                + (long) HEADER_BYTES * ownHeaderCount;
+        return (int) (objectBytes / UNIT_BYTES) + sizeBytes / BYTES_PER_UNIT + fingerprintCount / FINGERPRINTS_PER_UNIT;
     }
 }

@@ -20,13 +20,20 @@ public final class OffsetRuns {
         boolean visit(long from, long to);
     }
 
-    private byte[] bytes = new byte[8];
+    static final int INITIAL_BYTES = 8;
+
+    private byte[] bytes = new byte[INITIAL_BYTES];
     private int size;
 
-    /** The position and the length of the last value if it is odd, so that it can grow. Otherwise the length is 0. */
+    /**
+     * If the last varint is a run (an odd value), the index of its first byte. {@link #add} overwrites that varint to
+     * extend the run.
+     */
     private int runPosition;
 
+    /** The length of that run, or 0 if the last varint is not a run. */
     private long runLength;
+
     private long first;
     private long end;
     private long count;

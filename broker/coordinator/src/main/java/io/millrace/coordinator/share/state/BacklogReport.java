@@ -17,7 +17,8 @@ import java.util.TreeMap;
  * The scanned backlog of one group.
  *
  * @param levels highest first; empty without {@code priority}
- * @param largestKeys largest first; empty without {@code fairness.key}. The lane of a level has no keys to count.
+ * @param largestKeys largest first; empty without {@code fairness.key}. The lane of a level does not store the
+ *     fairness keys of its messages, so those messages are not counted here.
  */
 public record BacklogReport(List<PriorityBacklog> levels, List<FairnessKeyBacklog> largestKeys) {
     public static final int KEYS_MAX = 10;
@@ -32,7 +33,8 @@ public record BacklogReport(List<PriorityBacklog> levels, List<FairnessKeyBacklo
         }
         Map<Integer, FairnessKeyBacklog.Builder> levels = new TreeMap<>(Comparator.reverseOrder());
         Map<String, FairnessKeyBacklog.Builder> keys = new HashMap<>();
-        // A restore adds messages before their cursors, and authorization checks only the topics that have cursors.
+        // The caller is authorized only for the topics that have cursors. During a restore, a topic can have messages
+        // but no cursors yet, and the report must not reveal those.
         Set<Long> topicIds = new HashSet<>();
         state.cursors.keySet().forEach(partition -> topicIds.add(partition.topicId()));
         for (MessageRange message : state.messages().toList()) {
@@ -44,7 +46,7 @@ public record BacklogReport(List<PriorityBacklog> levels, List<FairnessKeyBacklo
             add(keys, message.stored.getFairnessKey(), 1, message.status() == Status.LEASED ? 1 : 0, ageMillis);
         }
         for (Lane.Chunk chunk : state.lanes.chunks()) {
-            if (!topicIds.contains(chunk.header.getTopicId())) {
+            if (!topicIds.contains(chunk.lane.partition.topicId())) {
                 continue;
             }
             long ageMillis = nowMillis - chunk.timestampMillis;

@@ -32,7 +32,10 @@ final class DeadLetterPlanner {
     private final ShareGroupState state;
     private final ShareContext context;
 
-    /** The attempts in flight, at most one per write. It is empty after a failover, which restarts all writes. */
+    /**
+     * The write number of each attempt in flight, by effect id. A write has at most one attempt at a time. The map is
+     * empty after a failover, so the new coordinator starts all unfinished writes again.
+     */
     private final Map<Long, Long> numbersByEffect = new HashMap<>();
 
     /** The latest failure of each unfinished write. Only a write in this map can be overtaken. */
@@ -67,11 +70,17 @@ final class DeadLetterPlanner {
                         state.consumer(),
                         writing.stream().mapToLong(this::chargedBytes).sum(),
                         state.settings.deadLetterTopic(),
-                        state.settings.copiesDeadLetters()));
+                        state.settings.copiesDeadLetters(),
+                        state.deadLetterAuthor().orElseGet(state::assumedAuthor),
+                        state.deadLetterAuthor().isEmpty()));
             }
         });
     }
 
+    /**
+     * Forms a new write from the failed messages of each source partition. A topic gets one only if it has no
+     * unfinished write, or if the new one may overtake all of them.
+     */
     private void commitIntents(MessageIndex index) {
         // The first message of each unfinished write, by topic.
         Map<Long, List<MessageRange>> unfinished = index.writingByNumber.values().stream()
@@ -117,8 +126,8 @@ final class DeadLetterPlanner {
     }
 
     /**
-     * Fixes the messages of a write. None may join it later: if an attempt has succeeded unnoticed, the partition
-     * discards the next attempt as a duplicate, and the added message would be lost.
+     * Commits which messages belong to a write. No message may be added later. An attempt can succeed although its
+     * response is lost. The partition then discards the next attempt as a duplicate, including any added message.
      */
     private void commitIntent(NavigableSet<MessageRange> failed, long number) {
         List<MessageRange> batch = new ArrayList<>();

@@ -14,11 +14,16 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The choice of messages for one request: the highest level, then its least served flow, then that flow's oldest
- * deliverable messages. A flow's virtual time counts what it has been served (Goyal et al., "Start-time fair queueing",
- * 1996). A retry takes the same path. If it needs a small delivery, its flow also pays for the room that stays unused.
+ * deliverable messages. A flow's <i>virtual time</i> counts the deliveries that it has had, and the flow with the
+ * lowest one is served next (Goyal et al., "Start-time fair queueing", 1996).
  *
- * <p>A Kafka consumer sends each broker a request for the partitions that it leads. If all of them were filled, a flow's
- * share would depend on where its partitions are. A request therefore yields to the flows that the others can reach.
+ * <p>Retries are chosen in the same way. Some retries limit the size of the response that contains them (see
+ * {@link LeaseBatch}). Their flow is then also charged for the messages that the request could otherwise have taken.
+ *
+ * <p>A Kafka consumer sends each broker a request for the partitions that this broker leads. If every request were
+ * filled, a flow's share would depend on where its partitions are. A request therefore <i>yields</i> if the next flow
+ * has messages only on another broker: it serves its own flows until they are one request ahead of that flow, and it
+ * serves lower levels only from their credit.
  */
 final class FairScheduler {
     /** The lower levels together earn one delivery for this many of a higher level. */
@@ -27,18 +32,23 @@ final class FairScheduler {
     /** A request is divided between this many flows, if they have enough messages. Each may need its own read. */
     private static final int FLOWS_PER_REQUEST = 16;
 
-    /** A flow that could not be served makes up for at most this many requests. */
+    /**
+     * A flow that could not be served for a while is behind the others, and is served first until it has caught up. It
+     * may catch up by at most this many full requests, so that it does not stop the others for long.
+     */
     private static final int LAG_REQUESTS_MAX = 4;
 
     private final FlowIndex index;
     private final int messagesMax;
     private final Predicate<PartitionKey> reachable;
     private final Predicate<PartitionKey> servedElsewhere;
+    private final Predicate<MessageRange> readable;
     private final OptionalInt strictLevel;
 
     /**
      * @param reachable whether the request can take another message from a partition
-     * @param servedElsewhere whether other requests of the same consumer can
+     * @param servedElsewhere whether the same consumer gets a partition's messages through requests to another broker
+     * @param readable whether the request may take a message; see {@link ReadFailures}
      * @param strictLevel with strict priority, the lowest level that may be served
      */
     FairScheduler(
@@ -46,11 +56,13 @@ final class FairScheduler {
             int messagesMax,
             Predicate<PartitionKey> reachable,
             Predicate<PartitionKey> servedElsewhere,
+            Predicate<MessageRange> readable,
             OptionalInt strictLevel) {
         this.index = index;
         this.messagesMax = messagesMax;
         this.reachable = reachable;
         this.servedElsewhere = servedElsewhere;
+        this.readable = readable;
         this.strictLevel = strictLevel;
     }
 
@@ -59,17 +71,22 @@ final class FairScheduler {
         final Level level;
         private @Nullable Flow passed;
 
-        /** How far the reachable flows may get ahead of one that is served elsewhere. */
+        /**
+         * The virtual time beyond which this request serves no flow. It is set when the walk passes a flow that the
+         * consumer gets from another broker.
+         */
         private long virtualTimeMax = Long.MAX_VALUE;
 
         Walk(int number) {
             this.level = index.levels.get(number);
         }
 
+        /** Returns whether the walk has passed a flow that the consumer gets from another broker. */
         boolean yields() {
             return virtualTimeMax != Long.MAX_VALUE;
         }
 
+        /** Returns the flow and partition to serve next, or null if the request may take no more from this level. */
         @Nullable ReadAhead next() {
             for (Flow flow : passed == null ? level.ready : level.ready.tailSet(passed, false)) {
                 if (flow.virtualTime > virtualTimeMax) {
@@ -87,7 +104,11 @@ final class FairScheduler {
         }
     }
 
-    /** A flow could otherwise get its whole share from one broker, and never its older messages on a busier one. */
+    /**
+     * Returns whether the flow must skip this request. That is the case if it has older messages in a partition on
+     * another broker, and that partition has had too few of the flow's deliveries. Without this rule, the flow could
+     * get its whole share from this broker, and the older messages would never be delivered.
+     */
     private boolean neglectsOlder(ReadAhead next) {
         long dueTime = next.flow.virtualTime - partitionLagMax(next.flow);
         for (ReadAhead other : next.flow
@@ -105,9 +126,9 @@ final class FairScheduler {
         return (long) LAG_REQUESTS_MAX * messagesMax * flow.partitions.size();
     }
 
-    private static @Nullable ReadAhead oldest(Flow flow, Predicate<PartitionKey> wanted) {
+    private @Nullable ReadAhead oldest(Flow flow, Predicate<PartitionKey> wanted) {
         for (ReadAhead source : flow.oldestFirst.values()) {
-            if (wanted.test(source.partition)) {
+            if (wanted.test(source.partition) && readable.test(source.deliverable.first())) {
                 return source;
             }
         }
@@ -115,8 +136,9 @@ final class FairScheduler {
     }
 
     /**
-     * Returns the retry that must be delivered alone, if it is the turn of its level and its flow. Such deliveries
-     * alternate with normal ones, so that they hold up neither their own flow nor the credit of lower levels.
+     * Returns a retry that must be delivered alone, or null if it is not the turn of any such retry's level and flow.
+     * While other messages of the level are deliverable, isolated deliveries alternate with normal ones. Otherwise,
+     * many isolated retries would hold up the other messages of their flow, and the lower levels that have credit.
      */
     @Nullable MessageRange nextIsolated() {
         Predicate<PartitionKey> anywhere = reachable.or(servedElsewhere);
@@ -131,7 +153,8 @@ final class FairScheduler {
             Level level = index.levels.get(number);
             Flow first = firstReady(level, anywhere);
             for (Flow flow : isTop || level.credit >= 1 ? level.readyToIsolate : Set.<Flow>of()) {
-                // A flow that has shared the latest request with others can be ahead of them by half of it.
+                // The flow need not be the least served one. When flows share a request, one of them can end up half a
+                // request ahead of the others, so that lead is tolerated.
                 if (first != null
                         && (index.hasJustIsolated || flow.virtualTime > first.virtualTime + messagesMax / 2)) {
                     break;
@@ -139,6 +162,7 @@ final class FairScheduler {
                 Optional<MessageRange> oldest = flow.isolated.entrySet().stream()
                         .filter(it -> reachable.test(it.getKey()))
                         .map(it -> it.getValue().first())
+                        .filter(readable)
                         .min(Comparator.naturalOrder());
                 if (oldest.isPresent()) {
                     return oldest.get();
@@ -149,7 +173,7 @@ final class FairScheduler {
         return null;
     }
 
-    private static @Nullable Flow firstReady(Level level, Predicate<PartitionKey> wanted) {
+    private @Nullable Flow firstReady(Level level, Predicate<PartitionKey> wanted) {
         return level.ready.stream()
                 .filter(flow -> oldest(flow, wanted) != null)
                 .findFirst()
@@ -187,6 +211,7 @@ final class FairScheduler {
 
     /** Moves messages from the index into an empty batch. The caller must then give each of them its next state. */
     void fill(LeaseBatch batch) {
+        // First, the lower levels spend the credit that they have earned. The rest goes to the highest levels.
         for (int number = 0; number < Classification.LEVELS; number++) {
             Walk walk = new Walk(number);
             walk.level.credit -= serve(walk, (int) walk.level.credit, batch);
@@ -202,12 +227,16 @@ final class FairScheduler {
             yields = walk.yields();
         }
         index.hasJustIsolated &= batch.isEmpty();
-        // The transitions count the leases again.
+        // take() has counted these messages as leased, to enforce fairness.max.leases within the batch. Undo that,
+        // because the caller's transition to LEASED counts them again.
         batch.chosen.forEach(message -> index.countLease(message, -1));
         batch.duplicates.forEach(message -> index.countLease(message, -1));
     }
 
-    /** Divides the credit between the waiting levels, in proportion to their number plus one. */
+    /**
+     * Gives the lower levels their credit for the deliveries of a higher one. The levels with waiting messages share it
+     * by weight: level 0 has the weight 1, level 1 has the weight 2, and so on.
+     */
     private void creditLevelsBelow(int top, int served) {
         int[] waiting = IntStream.range(0, top)
                 .filter(number -> index.levels.get(number).deliverable > 0
@@ -221,6 +250,7 @@ final class FairScheduler {
         }
     }
 
+    /** Adds messages of one level to the batch, and returns how much of the batch's room they have used. */
     private int serve(Walk walk, int countMax, LeaseBatch batch) {
         Level level = walk.level;
         int served = 0;
@@ -244,7 +274,8 @@ final class FairScheduler {
         long start = Math.max(flow.virtualTime, level.virtualTime - (long) LAG_REQUESTS_MAX * messagesMax);
         level.virtualTime = Math.max(level.virtualTime, start);
         index.setVirtualTime(flow, start + deliveries);
-        // A partition is entitled to half of an equal part.
+        // Each of a flow's n partitions should get at least 1/(2n) of the flow's deliveries. One delivery from a
+        // partition therefore covers 2n steps of the flow's virtual time.
         source.virtualTime = Math.min(
                 start + deliveries,
                 Math.max(source.virtualTime, start - partitionLagMax(flow)) + 2L * deliveries * flow.partitions.size());

@@ -17,11 +17,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * The tracked messages of a group by flow, which is a level and a fairness key. A group without these settings has one
  * flow. The index is a part of {@link MessageIndex}, and holds the counters of {@link FairScheduler}. It is not stored,
- * so all flows start even after a failover. All counts are in messages.
+ * so after a failover all flows count as equally served. All counts are in messages.
  */
 final class FlowIndex {
-    /** The heap of a {@link ReadAhead} with its flow and key, in tracked messages. */
-    private static final int READ_AHEAD_COST = 3;
+    /** The heap of a {@link ReadAhead}, in tracked messages. */
+    static final int READ_AHEAD_COST = 1;
+
+    /** The heap of a {@link Flow} and its key, in tracked messages. */
+    static final int FLOW_COST = 2;
 
     /** A fairness key with tracked messages. */
     static final class Key {
@@ -44,12 +47,13 @@ final class FlowIndex {
         /** The highest virtual time at which a flow was served. */
         long virtualTime;
         /**
-         * The deliveries that the level has earned while higher levels were served. An isolated retry can overdraw it.
+         * The deliveries that the level has earned while higher levels were served. It can be negative, because an
+         * isolated retry needs a credit of only 1, but is charged as a whole request.
          */
         double credit;
 
         int deliverable;
-        int readAheads;
+        int flows;
     }
 
     static final class Flow implements Comparable<Flow> {
@@ -93,13 +97,16 @@ final class FlowIndex {
         }
     }
 
-    /** The tracked messages of one flow in one partition. */
+    /**
+     * All tracked messages of one flow in one partition, whatever their status is. The deliverable ones are this
+     * partition's part of the flow's read-ahead.
+     */
     static final class ReadAhead {
         final Flow flow;
         final PartitionKey partition;
         /** By sequence. */
         final MessageMap deliverable = new MessageMap();
-        /** Common to all flows of the partition. */
+        /** The number of deliverable messages in each level of the partition. All its flows share this array. */
         private final int[] deliverableByLevel;
 
         int tracked;
@@ -128,6 +135,7 @@ final class FlowIndex {
     private int deliverableCount;
     private int isolatedCount;
     private int readAheadCount;
+    private int flowCount;
     private int levelCount;
     private long lastFlowId;
 
@@ -141,9 +149,12 @@ final class FlowIndex {
         int level = classifies ? range.stored.getLevel() : 0;
         Flow flow = key.flows[level];
         if (flow == null) {
-            // Without the step, a stream of new keys would stop the virtual time, and starve the existing keys.
+            // A new flow starts one step after the level's virtual time. If it started at that time, a stream of new
+            // keys would always be the least served, and the existing keys would starve.
             flow = new Flow(key, level, ++lastFlowId, levels.get(level).virtualTime + 1);
             key.flows[level] = flow;
+            flowCount++;
+            levelCount += levels.get(level).flows++ == 0 ? 1 : 0;
         }
         PartitionKey partition = range.partition();
         ReadAhead readAhead = flow.partitions.get(partition);
@@ -154,7 +165,6 @@ final class FlowIndex {
                     deliverableByLevel.computeIfAbsent(partition, absent -> new int[Classification.LEVELS]));
             flow.partitions.put(partition, readAhead);
             readAheadCount++;
-            levelCount += levels.get(level).readAheads++ == 0 ? 1 : 0;
         }
         range.readAhead = readAhead;
         countTracked(readAhead, range.size());
@@ -168,10 +178,11 @@ final class FlowIndex {
         if (readAhead.tracked == 0) {
             flow.partitions.remove(readAhead.partition);
             readAheadCount--;
-            levelCount -= --levels.get(flow.level).readAheads == 0 ? 1 : 0;
         }
         if (flow.tracked == 0) {
             flow.key.flows[flow.level] = null;
+            flowCount--;
+            levelCount -= --levels.get(flow.level).flows == 0 ? 1 : 0;
         }
         if (flow.key.tracked == 0) {
             keys.remove(flow.key.name);
@@ -238,15 +249,20 @@ final class FlowIndex {
     }
 
     /**
-     * Returns how many more deliverable messages a flow may lease. Its key keeps one lease free for isolated retries,
-     * which otherwise could wait for its whole backlog. That is never its only lease, because no member may be fit for
-     * them.
+     * Returns how many more deliverable messages a flow may lease under {@code fairness.max.leases}.
+     *
+     * <p>While the flow's key has isolated retries, one lease is reserved for them. Otherwise, the key's backlog could
+     * always hold all leases, and the retries would wait for its end. With a limit of 1, nothing is reserved: an
+     * isolated retry needs an idle consumer, and while there is none, the key would get no delivery at all.
      */
     int freeLeases(Flow flow) {
         return leasesMax - flow.key.leased - (flow.key.isolated > 0 && leasesMax > 1 ? 1 : 0);
     }
 
-    /** A flow whose messages have all waited for their retries has missed no turn, so it must not make up for any. */
+    /**
+     * Advances the virtual time of a flow that had nothing to deliver while its messages waited for their retries.
+     * Otherwise, the flow would look underserved, and its retries would go before all other flows.
+     */
     void onRetryDue(MessageRange range) {
         Flow flow = readAheadOf(range).flow;
         if (flow.deliverable == 0 && flow.isolated.isEmpty()) {
@@ -322,6 +338,10 @@ final class FlowIndex {
         return counts == null ? 0 : counts[level];
     }
 
+    int flowCount() {
+        return flowCount;
+    }
+
     int isolatedCount() {
         return isolatedCount;
     }
@@ -332,10 +352,10 @@ final class FlowIndex {
     }
 
     /**
-     * Returns the number of tracked messages that take about as much heap. The limit on partitions covers a single
-     * flow.
+     * Returns the heap of the flows. The unit is the heap of one tracked message. A group without priorities or
+     * fairness keys has a single flow, which costs nothing here, because the limit on partitions bounds its size.
      */
     int cost() {
-        return classifies ? READ_AHEAD_COST * readAheadCount : 0;
+        return classifies ? READ_AHEAD_COST * readAheadCount + FLOW_COST * flowCount : 0;
     }
 }

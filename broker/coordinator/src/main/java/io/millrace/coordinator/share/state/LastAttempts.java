@@ -5,20 +5,23 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rules that keep the last attempt of a message apart from other messages. A consumer that hangs, crashes or
- * releases a whole poll fails for everything that it holds, so the group cannot know which message is bad. The last
- * attempt after such a failure goes only to a member without leases, which then gets nothing else.
- * {@link FairScheduler} decides when. Until then, no member waits. Then one busy member gets no messages, so that it
- * becomes idle. Not stored.
+ * The rules that deliver the last attempt of a message separately from other messages. If a consumer hangs, crashes or
+ * releases a whole poll, all its messages fail together, and the group cannot know which one is bad. Without isolation,
+ * the good ones would become dead letters too. The last attempt after such a failure therefore goes to a member without
+ * leases, which gets nothing else until it has settled that message.
  *
- * <p>A consumer may be waiting for more messages before it settles any. One that has been refused for longer than a lease
- * is therefore served without isolation, until it has no leases or no last attempts are left.
+ * <p>{@link FairScheduler} decides when it is the turn of a last attempt. If the member that asks then has leases, it
+ * is <em>drained</em>: it gets no messages until it has settled those. Only one member is drained at a time.
+ *
+ * <p>A consumer may wait for more messages before it settles any, and would never become idle. A member that has been
+ * refused for longer than a lease is therefore served without isolation, until it has no leases or no last attempts are
+ * left. None of this state is stored.
  */
 final class LastAttempts {
     /** Whether the scheduler would choose an isolated retry now. */
     enum Turn {
         NO,
-        /** In a partition that this request cannot take. */
+        /** It would, but in a partition that this request does not include. */
         ELSEWHERE,
         HERE
     }
@@ -30,20 +33,30 @@ final class LastAttempts {
         OTHER_MESSAGES
     }
 
-    /** A hung consumer can have credits left, so it gets no last attempt for this many leases after one expired. */
+    /**
+     * A member whose lease has expired may be hung, while its client still requests messages. It would waste a last
+     * attempt, so it gets none for this many lease durations, or until it settles a message.
+     */
     private static final int SUSPECT_LEASES = 10;
 
+    /** A drain ends if its member has sent no request for this long, so that another member can be drained. */
     private static final long DRAIN_MILLIS = 2 * LeaseManager.WAIT_MILLIS_MAX;
+
+    /** An entry of either map, with a long member id and principal. */
+    private static final int ENTRY_BYTES = 400;
 
     private final ShareGroupState state;
     private final ShareContext context;
-    /** Oldest first. */
+    /** Until when each member counts as possibly hung, oldest first. */
     private final Map<String, Long> suspectUntilMillis = new LinkedHashMap<>();
 
-    /** Since when each member gets nothing, or would get nothing if the wait had no limit. Oldest first. */
+    /**
+     * For each member that gets no messages because of isolation, the time of the first refusal, oldest first. The
+     * entry stays when the member has waited too long and is served anyway, so that it is not refused again at once.
+     */
     private final Map<String, Long> refusedSinceMillis = new LinkedHashMap<>();
 
-    private @Nullable String draining;
+    private @Nullable String drainingMemberId;
     private long drainUntilMillis;
 
     LastAttempts(ShareGroupState state, ShareContext context) {
@@ -57,25 +70,26 @@ final class LastAttempts {
         if (isolated != Offer.NOTHING || refusedMillis <= state.settings.leaseMillis()) {
             return isolated;
         }
-        return wantsOne(memberId, turn) ? Offer.LAST_ATTEMPT : Offer.OTHER_MESSAGES;
+        return mayTakeLastAttempt(memberId, turn) ? Offer.LAST_ATTEMPT : Offer.OTHER_MESSAGES;
     }
 
+    /** Returns what a member may acquire under strict isolation, without the exception for a long refusal. */
     private Offer isolatedOffer(String memberId, Turn turn) {
         MessageIndex index = state.index();
         if (index.holdsLastAttempt(memberId)) {
             return Offer.NOTHING;
-        } else if (!index.holdsLeases(memberId) && wantsOne(memberId, turn)) {
+        } else if (!index.holdsLeases(memberId) && mayTakeLastAttempt(memberId, turn)) {
             return Offer.LAST_ATTEMPT;
         }
         // A Kafka consumer asks several brokers for different partitions, and all of these requests must wait.
-        return memberId.equals(draining) && isDraining(turn) ? Offer.NOTHING : Offer.OTHER_MESSAGES;
+        return memberId.equals(drainingMemberId) && isDraining(turn) ? Offer.NOTHING : Offer.OTHER_MESSAGES;
     }
 
     /** Must precede {@link #offer} for a request. It may choose the member to be drained. */
     void onRequest(String memberId, Turn turn) {
-        if ((!isDraining(turn) || memberId.equals(draining)) && wantsOne(memberId, turn)) {
+        if ((!isDraining(turn) || memberId.equals(drainingMemberId)) && mayTakeLastAttempt(memberId, turn)) {
             boolean busy = state.index().holdsLeases(memberId);
-            draining = busy ? memberId : null;
+            drainingMemberId = busy ? memberId : null;
             drainUntilMillis = context.nowMillis + DRAIN_MILLIS;
         }
         if (isolatedOffer(memberId, turn) == Offer.NOTHING) {
@@ -83,18 +97,22 @@ final class LastAttempts {
             evictOldest(refusedSinceMillis);
         } else {
             refusedSinceMillis.remove(memberId);
+            charge();
         }
     }
 
     private boolean isDraining(Turn turn) {
-        return draining != null && context.nowMillis < drainUntilMillis && turn != Turn.NO;
+        return drainingMemberId != null && context.nowMillis < drainUntilMillis && turn != Turn.NO;
     }
 
-    private boolean wantsOne(String memberId, Turn turn) {
+    private boolean mayTakeLastAttempt(String memberId, Turn turn) {
         return turn == Turn.HERE && suspectUntilMillis.getOrDefault(memberId, 0L) <= context.nowMillis;
     }
 
-    /** A lease of a session belongs to a Kafka consumer, whose next fetch proves that it works. */
+    /**
+     * Marks the holder of an expired lease as possibly hung, unless it is a Kafka consumer, whose leases have a session
+     * id. A Kafka consumer fetches only when its application polls, so each request proves that it is not hung.
+     */
     void onExpired(MessageRange leased) {
         if (leased.delivery.getSessionId() == 0) {
             String memberId = leased.delivery.getMemberId();
@@ -105,12 +123,33 @@ final class LastAttempts {
     }
 
     private void evictOldest(Map<String, Long> byMember) {
-        if (byMember.size() > context.limits.membersMax()) {
+        if (byMember.size() > context.limits.membersMax()
+                || (byMember.size() > 1
+                        && state.memory
+                                .check(GroupMemory.Part.LAST_ATTEMPTS, ENTRY_BYTES)
+                                .isPresent())) {
             byMember.remove(byMember.keySet().iterator().next());
         }
+        charge();
+    }
+
+    void forgetIdleMembers() {
+        suspectUntilMillis.values().removeIf(untilMillis -> untilMillis <= context.nowMillis);
+        refusedSinceMillis
+                .keySet()
+                .removeIf(memberId ->
+                        !memberId.equals(drainingMemberId) && !state.index().holdsLeases(memberId));
+        charge();
+    }
+
+    private void charge() {
+        state.memory.set(
+                GroupMemory.Part.LAST_ATTEMPTS,
+                (long) ENTRY_BYTES * (suspectUntilMillis.size() + refusedSinceMillis.size()));
     }
 
     void onSettlement(String memberId) {
         suspectUntilMillis.remove(memberId);
+        charge();
     }
 }

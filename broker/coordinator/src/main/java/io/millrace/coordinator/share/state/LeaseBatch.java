@@ -14,26 +14,32 @@ import org.jspecify.annotations.Nullable;
 
 /** The messages that one request is about to lease, within its limits. */
 final class LeaseBatch {
-    /** The most messages in a delivery with a next-to-last attempt, so that few are left to be delivered alone. */
+    /**
+     * The size limit of a delivery that has a message in its next-to-last attempt. If that delivery fails as a whole,
+     * each of its messages may need a last attempt of its own (see {@link LastAttempts}), which is slow.
+     */
     private static final int RETRY_BATCH_MAX = 20;
 
     final List<MessageRange> chosen = new ArrayList<>();
     /**
-     * The messages that have the offset of another lease, after a redrive. They wait, because a settlement names only
-     * that.
+     * The messages that cannot be leased yet, because their offset is already leased. A redriven dead letter has the
+     * offset of its original. A settlement names a message only by its offset, so it could not distinguish the two.
      */
     final List<MessageRange> duplicates = new ArrayList<>();
-    /** Whether the circuit breaker is open. A probe is a new message instead of the oldest. */
+    /** Whether the circuit breaker is open. A probe takes the newest message, because the oldest may be bad ones. */
     final boolean isProbe;
 
     private final ShareGroupState state;
     private final Acquire request;
     private final long nowMillis;
-    /** Whether the limits are soft, as in Kafka. Not with priorities: an urgent message would wait for the surplus. */
+    /**
+     * Whether the request may exceed its limits to complete a stored record batch, as in Kafka. A group with priorities
+     * or fairness keys does not allow that, because an urgent message would wait behind the additional ones.
+     */
     private final boolean completesBatches;
 
     private final Map<PartitionKey, Integer> counts = new HashMap<>();
-    /** Only while the group has redriven messages. */
+    /** The offsets in this batch, to detect duplicates. It is filled only while the group has redriven messages. */
     private final Set<MessageLocation> offsets = new HashSet<>();
 
     private @Nullable StoredShareMessage last;
@@ -59,7 +65,10 @@ final class LeaseBatch {
         return isClosed || room() <= 0;
     }
 
-    /** Returns how many more messages fit. A retry that needs a small delivery lowers it by more than one. */
+    /**
+     * Returns how many more messages fit. Adding a retry that is near its last attempt also lowers the size limit of
+     * the batch, so the room can fall by more than the number of added messages.
+     */
     int room() {
         return Math.min(countMax, request.getMessagesMax()) - size;
     }
@@ -75,10 +84,12 @@ final class LeaseBatch {
         if (limit <= 0 && !completesBatch(range.stored)) {
             return null;
         }
-        // If the delivery is already too large for a retry, it ends here, and the retry starts the next one.
+        // A retry may limit the size of its batch. If this batch has already reached that size, it is closed without
+        // the retry, which is left for the next request.
         isClosed |= size >= deliveryMax(range.delivery);
         countMax = isClosed ? countMax : Math.min(countMax, deliveryMax(range.delivery));
-        // A due message has outlived its time to live. It remains if LeaseManager.expire has reached its limit.
+        // An available message whose timer is due has outlived its time to live, and must not be delivered. It is still
+        // here if more messages were due than LeaseManager.expire handles in one event.
         isClosed |= range.dueMillis <= nowMillis;
         boolean mayHaveDuplicates = state.index().redrivenCount > 0;
         int count = countFitting(range, limit, mayHaveDuplicates ? 1 : range.size());
@@ -94,6 +105,12 @@ final class LeaseBatch {
         return added;
     }
 
+    /**
+     * Returns how many messages of a range fit, and counts their bytes.
+     *
+     * @param softMax the limit that may be exceeded to complete a stored record batch
+     * @param hardMax the limit that always applies
+     */
     private int countFitting(MessageRange range, int softMax, int hardMax) {
         int count = 0;
         for (; count < hardMax && size + count < countMax; count++) {
@@ -102,7 +119,7 @@ final class LeaseBatch {
                 break;
             }
             bytes += next.getSizeBytes();
-            // A stored batch that is leased whole needs no decoding, so it may exceed the limit a little.
+            // The broker can send a whole stored batch without decoding it, so completing one may use twice the limit.
             isClosed |= last != null && bytes > (completesBatch(next) ? 2L : 1L) * request.getBytesMax();
             if (isClosed) {
                 break;
@@ -122,6 +139,7 @@ final class LeaseBatch {
                 || state.index().leasesOf(single.partition()).get(offset) != null;
     }
 
+    /** Returns the largest batch that may contain the next delivery of a message. */
     private int deliveryMax(StoredDelivery delivery) {
         if (state.settings.isIsolated(delivery, 1)) {
             return 1;

@@ -15,6 +15,7 @@ import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.coordinator.share.state.ShareEffect.Outcome;
+import io.millrace.node.capacity.StateBytes;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -30,6 +31,7 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 
 /**
@@ -55,15 +57,18 @@ final class LeaseManager {
     /** A failed probe is delayed by this many pauses, so that other messages become the next probes. */
     private static final int PROBE_DELAY_PAUSES = 3;
 
-    /** The time that a consumer has between a settlement and its next request. */
+    /** A working consumer is expected to send its next request within this time. */
     private static final long NEXT_REQUEST_MILLIS = 1_000;
 
-    private static final long AVOID_MILLIS = 30_000;
+    /** The length to which a failure reason is truncated while the group's owner has no memory left. */
+    private static final int SHORT_REASON_LENGTH = 32;
+
     private static final long WAKE_AGAIN_MILLIS = 20;
     private static final OptionalLong GROUP_BACKOFF = OptionalLong.empty();
 
     /** The topics and partitions of a request as sets, because each event looks them up for the waiting requests. */
-    private record Selection(Set<Long> topicIds, Set<PartitionKey> partitions, int messagesMax, boolean rotates) {
+    private record Selection(
+            Set<Long> topicIds, Set<PartitionKey> partitions, int messagesMax, boolean asksOneBrokerAtATime) {
         static Selection of(Acquire request) {
             Set<PartitionKey> partitions = new HashSet<>();
             request.getPartitionsList().forEach(partition -> partitions.add(CommonMessages.decode(partition)));
@@ -71,7 +76,8 @@ final class LeaseManager {
                     new HashSet<>(request.getTopicIdsList()),
                     partitions,
                     Math.min(request.getMessagesMax(), MESSAGES_PER_EVENT_MAX),
-                    // In Kafka's mode record_limit, a consumer asks one broker at a time (KIP-1206).
+                    // In Kafka's mode record_limit, a consumer asks one broker at a time, and rotates between them
+                    // (KIP-1206).
                     !partitions.isEmpty() && !request.getWholeBatches());
         }
 
@@ -83,10 +89,21 @@ final class LeaseManager {
     private record WaitKey(String memberId, Set<PartitionKey> partitions) {}
 
     /**
-     * The latest requests with one key. Each has its own wait id, because a member can have two streams after it
-     * reconnects. With one id, their requests would end each other's waits in a busy loop.
+     * The waiting requests of one member for the same partitions. A member can have two streams after it reconnects, so
+     * each request has its own wait id. With a shared id, each request would end the other's wait, in a busy loop.
      */
-    private record Waiter(Selection selection, long untilMillis, List<Long> waitIds) {}
+    private record Waiter(Selection selection, long untilMillis, List<Long> waitIds) {
+        private static final int FIXED_BYTES = 500;
+        private static final int SET_ENTRY_BYTES = 64;
+
+        long bytes(WaitKey key) {
+            return FIXED_BYTES
+                    + StateBytes.of(key.memberId())
+                    + (long) SET_ENTRY_BYTES
+                            * (selection.topicIds().size()
+                                    + selection.partitions().size());
+        }
+    }
 
     /**
      * The leases of a member that an action names.
@@ -96,29 +113,38 @@ final class LeaseManager {
      */
     private record Held(Set<MessageRange> ranges, boolean isExact, List<Long> otherOffsets) {}
 
+    /** One offset of a stored settlement. See {@link ShareGroupState#receipts}. */
     private record Receipt(String action, int deliveryCount, PartitionKey partition, long offset) {}
 
     private final ShareGroupState state;
     private final ShareContext context;
     private final CircuitBreaker breaker;
     private final LastAttempts lastAttempts;
-    private final LanePlanner lanes;
+    private final LanePlanner lanePlanner;
 
-    /** Longest wait first, so that idle consumers take turns. A missing entry only delays a request. */
+    /**
+     * The waiting requests, longest wait first, so that idle consumers take turns. A request that is not in this map is
+     * not woken early, and returns when its wait times out.
+     */
     private final Map<WaitKey, Waiter> waiters = new LinkedHashMap<>();
-    /** Without this, the old messages of an unavailable partition would take up all requests. */
-    private final Map<PartitionKey, Long> avoidedUntilMillis = new HashMap<>();
+
+    private final ReadFailures readFailures = new ReadFailures();
 
     /** When consumers last asked for messages of each partition, or settled some. */
     private final Map<PartitionKey, Long> activeMillis = new HashMap<>();
 
-    /** If sending consumers to another broker leads to no lease by this time, they wait, so that they do not spin. */
-    private long sendsOnUntilMillis = Long.MAX_VALUE;
+    /**
+     * The time at which redirects stop, or {@link Long#MAX_VALUE} if there was none since the latest lease. A
+     * <i>redirect</i> is an immediate empty response to a consumer that asks one broker at a time, so that it moves on
+     * to the broker that has messages for it. If redirects lead to no lease by this time, requests wait as usual.
+     * Otherwise, the consumer would go from broker to broker in a busy loop.
+     */
+    private long redirectsUntilMillis = Long.MAX_VALUE;
     /** When to wake further members, in case the one that was woken has gone away. */
     private long wakeAgainMillis = Long.MAX_VALUE;
 
-    LeaseManager(ShareGroupState state, ShareContext context, CircuitBreaker breaker, LanePlanner lanes) {
-        this.lanes = lanes;
+    LeaseManager(ShareGroupState state, ShareContext context, CircuitBreaker breaker, LanePlanner lanePlanner) {
+        this.lanePlanner = lanePlanner;
         this.state = state;
         this.context = context;
         this.breaker = breaker;
@@ -130,7 +156,10 @@ final class LeaseManager {
         Selection selection = Selection.of(request);
         WaitKey key = new WaitKey(memberId, selection.partitions());
         Waiter previous = waiters.remove(key);
-        avoidedUntilMillis.values().removeIf(millis -> millis <= context.nowMillis);
+        if (previous != null) {
+            release(key, previous);
+        }
+        readFailures.expire(context.nowMillis);
         activeMillis.keySet().retainAll(state.cursors.keySet());
         if (state.settings.classifies()) {
             selection.partitions().stream().filter(state.cursors::containsKey).forEach(this::markActive);
@@ -139,9 +168,9 @@ final class LeaseManager {
         lastAttempts.onRequest(memberId, turn);
         List<MessageRange> chosen = choose(request, selection, lastAttempts.offer(memberId, turn));
         int leaseMillis = state.settings.leaseMillis();
-        sendsOnUntilMillis = chosen.isEmpty() ? sendsOnUntilMillis : Long.MAX_VALUE;
-        if (chosen.isEmpty() && context.nowMillis < sendsOnUntilMillis && belongsElsewhere(memberId, selection)) {
-            sendsOnUntilMillis = Math.min(sendsOnUntilMillis, context.nowMillis + NEXT_REQUEST_MILLIS);
+        redirectsUntilMillis = chosen.isEmpty() ? redirectsUntilMillis : Long.MAX_VALUE;
+        if (chosen.isEmpty() && context.nowMillis < redirectsUntilMillis && belongsElsewhere(memberId, selection)) {
+            redirectsUntilMillis = Math.min(redirectsUntilMillis, context.nowMillis + NEXT_REQUEST_MILLIS);
             return acquired(chosen);
         } else if (chosen.isEmpty()) {
             List<Long> waitIds = new ArrayList<>(List.of(++context.lastWaitId));
@@ -149,15 +178,21 @@ final class LeaseManager {
                 previous.waitIds().stream().limit(WAITS_PER_KEY_MAX - 1).forEach(waitIds::add);
             }
             context.deferral = Optional.of(new Decision.Deferral(context.lastWaitId, WAIT_MILLIS_MAX));
-            // A request needs no membership, so the limit on members does not bound the waiters.
-            if (waiters.size() < 4 * context.limits.membersMax()) {
-                waiters.put(key, new Waiter(selection, context.nowMillis + WAIT_MILLIS_MAX, waitIds));
+            // A client can send requests without joining the group, so the waiters need a limit of their own.
+            Waiter waiter = new Waiter(selection, context.nowMillis + WAIT_MILLIS_MAX, waitIds);
+            if (waiters.size() < 4 * context.limits.membersMax()
+                    && state.memory
+                            .check(GroupMemory.Part.WAITS, waiter.bytes(key))
+                            .isEmpty()) {
+                state.memory.add(GroupMemory.Part.WAITS, waiter.bytes(key));
+                waiters.put(key, waiter);
             }
         } else if (breaker.isOpen()) {
             // This delivery is the probe of the current pause.
             breaker.startPause();
         }
-        // The delivery counts from its start, so a message that crashes its consumers uses up its retries.
+        // A delivery is counted when it starts, and not when it fails. A message that crashes its consumers thus uses
+        // up its retries too.
         state.transition(chosen, message -> message.next(Status.LEASED)
                 .setCount(message.delivery.getCount() + 1)
                 .setMemberId(memberId)
@@ -165,6 +200,26 @@ final class LeaseManager {
                 .setLeaseMillis(leaseMillis));
         state.count(Outcome.DELIVERED, MessageRange.countMessages(chosen));
         return acquired(chosen);
+    }
+
+    private void release(WaitKey key, Waiter waiter) {
+        state.memory.add(GroupMemory.Part.WAITS, -waiter.bytes(key));
+    }
+
+    private void removeWaiters(BiPredicate<WaitKey, Waiter> condition) {
+        for (var entries = waiters.entrySet().iterator(); entries.hasNext(); ) {
+            Map.Entry<WaitKey, Waiter> entry = entries.next();
+            if (condition.test(entry.getKey(), entry.getValue())) {
+                release(entry.getKey(), entry.getValue());
+                entries.remove();
+            }
+        }
+    }
+
+    /** Removes the expired waiting requests, and what {@link LastAttempts} remembers about idle members. */
+    void forgetIdleConsumers() {
+        removeWaiters((key, waiter) -> waiter.untilMillis() <= context.nowMillis);
+        lastAttempts.forgetIdleMembers();
     }
 
     private void markActive(PartitionKey partition) {
@@ -209,97 +264,127 @@ final class LeaseManager {
         LeaseBatch batch =
                 new LeaseBatch(state, request, Math.min(allowance(), MESSAGES_PER_EVENT_MAX), context.nowMillis);
         Predicate<PartitionKey> takes = partition -> selection.includes(partition) && batch.freeLeases(partition) > 0;
-        FairScheduler scheduler = scheduler(selection, takes.and(this::isReadable));
+        FairScheduler scheduler = scheduler(selection, takes, readFailures::isReadable);
         switch (offer) {
             case NOTHING -> {}
             case LAST_ATTEMPT -> scheduler.fillWithIsolated(batch);
             case OTHER_MESSAGES -> {
-                scheduler.fill(batch);
-                if (batch.isEmpty() && !avoidedUntilMillis.isEmpty()) {
-                    scheduler(selection, takes).fill(batch);
+                if (batch.isProbe && !batch.isFull()) {
+                    breaker.addProbe(batch, range -> takes.test(range.partition()) && readFailures.isReadable(range));
+                }
+                if (batch.isEmpty()) {
+                    scheduler.fill(batch);
+                }
+                if (batch.isEmpty() && !readFailures.isEmpty()) {
+                    scheduler(selection, takes, range -> true).fill(batch);
+                }
+                if (!batch.isFull()) {
+                    lanePlanner.onUnfilledRequest(selection::includes);
                 }
             }
         }
         // The reply has one run for adjacent messages of a partition.
         batch.chosen.sort(Comparator.comparing(MessageRange::partition).thenComparing(Comparator.naturalOrder()));
-        // A duplicate that stayed deliverable would wake the waiting consumers in a busy loop.
+        // A duplicate cannot be leased yet (see LeaseBatch.duplicates), so it is delayed. If it stayed deliverable, it
+        // would wake the waiting consumers in a busy loop.
         state.transition(batch.duplicates, message -> delayed(message, WAIT_MILLIS_MAX));
         return batch.chosen;
     }
 
     private LastAttempts.Turn isolatedTurn(Selection selection) {
-        Predicate<PartitionKey> inTopics = partition -> selection.topicIds().contains(partition.topicId())
-                && state.freeLeases(partition) > 0
-                && isReadable(partition);
+        Predicate<PartitionKey> inTopics =
+                partition -> selection.topicIds().contains(partition.topicId()) && state.freeLeases(partition) > 0;
         if (state.index().flows.isolatedCount() == 0) {
             return LastAttempts.Turn.NO;
-        } else if (scheduler(selection, inTopics.and(selection::includes)).nextIsolated() != null) {
+        } else if (scheduler(selection, inTopics.and(selection::includes), readFailures::isReadable)
+                        .nextIsolated()
+                != null) {
             return LastAttempts.Turn.HERE;
         }
-        return scheduler(selection, inTopics).nextIsolated() == null
+        return scheduler(selection, inTopics, readFailures::isReadable).nextIsolated() == null
                 ? LastAttempts.Turn.NO
                 : LastAttempts.Turn.ELSEWHERE;
     }
 
-    private FairScheduler scheduler(Selection selection, Predicate<PartitionKey> reachable) {
+    private FairScheduler scheduler(
+            Selection selection, Predicate<PartitionKey> reachable, Predicate<MessageRange> readable) {
         return new FairScheduler(
                 state.index().flows,
                 selection.messagesMax(),
                 reachable,
                 partition -> isServedElsewhere(selection, partition),
+                readable,
                 state.settings.strictPriority()
-                        ? OptionalInt.of(lanes.awaitedLevel(selection.topicIds()))
+                        ? OptionalInt.of(lanePlanner.awaitedLevel(selection.topicIds()))
                         : OptionalInt.empty());
     }
 
-    /** A partition counts only while it is being consumed, so that an unreachable broker does not stop the others. */
+    /**
+     * Returns whether the consumer gets a partition's messages through its requests to another broker. That is assumed
+     * only while the partition has leases or recent requests. Otherwise, this request would keep yielding to a broker
+     * that the consumer cannot reach.
+     */
     private boolean isServedElsewhere(Selection selection, PartitionKey partition) {
-        long sinceMillis =
-                context.nowMillis - (selection.rotates() ? state.settings.leaseMillis() : NEXT_REQUEST_MILLIS);
+        long sinceMillis = context.nowMillis
+                - (selection.asksOneBrokerAtATime() ? state.settings.leaseMillis() : NEXT_REQUEST_MILLIS);
         return state.settings.classifies()
                 && selection.topicIds().contains(partition.topicId())
                 && !selection.includes(partition)
                 && state.freeLeases(partition) > 0
-                && isReadable(partition)
+                && !readFailures.affects(partition)
                 && (state.index().leaseCount(partition) > 0
                         || activeMillis.getOrDefault(partition, Long.MIN_VALUE) > sinceMillis);
     }
 
-    /** Returns whether a wait would only keep the consumer from the broker that has messages for it. */
+    /**
+     * Returns whether the consumer asks one broker at a time, and another broker has messages for it. Its request must
+     * then return at once, because it cannot ask that broker while it waits here.
+     */
     private boolean belongsElsewhere(String memberId, Selection selection) {
         return state.settings.classifies()
-                && selection.rotates()
+                && selection.asksOneBrokerAtATime()
                 && allowance() > 0
                 && lastAttempts.offer(memberId, isolatedTurn(selection)) != LastAttempts.Offer.NOTHING
-                && scheduler(selection, partition -> isServedElsewhere(selection, partition))
+                && scheduler(selection, partition -> isServedElsewhere(selection, partition), readFailures::isReadable)
                         .hasMessages();
     }
 
-    /** @param known the results for other members during this event */
-    private boolean hasMessagesFor(String memberId, Selection selection, Map<Selection, Boolean> known) {
+    /**
+     * Returns whether a request of this member would get messages now.
+     *
+     * @param hasMessagesBySelection a cache of the results for other members during this event
+     */
+    private boolean hasMessagesFor(
+            String memberId, Selection selection, Map<Selection, Boolean> hasMessagesBySelection) {
         Predicate<PartitionKey> takes = partition -> selection.includes(partition) && state.freeLeases(partition) > 0;
         return switch (lastAttempts.offer(memberId, isolatedTurn(selection))) {
             case NOTHING -> false;
             case LAST_ATTEMPT -> true;
             case OTHER_MESSAGES ->
-                known.computeIfAbsent(selection, it -> scheduler(it, takes).hasMessages());
+                hasMessagesBySelection.computeIfAbsent(
+                        selection, it -> scheduler(it, takes, range -> true).hasMessages());
         };
     }
 
-    private boolean isReadable(PartitionKey partition) {
-        return !avoidedUntilMillis.containsKey(partition);
-    }
-
-    /** Returns how many more leases the group may grant. Unwritten dead letters count, for backpressure. */
+    /**
+     * Returns how many more leases the group may grant. Dead letters that are not written yet count as leases, so that
+     * consumers cannot reject messages faster than they are written.
+     */
     private int allowance() {
         MessageIndex index = state.index();
-        return Math.min(
-                breaker.allowance(), context.limits.inFlightMax() - index.leaseCount() - index.deadLetterBacklog());
+        // A lease stores its member id, which takes memory beyond that of the tracked message. While the owner has no
+        // memory left, the group therefore grants only a few leases.
+        int inFlightMax = Math.min(
+                context.limits.inFlightMax(),
+                state.memory.isExhausted() ? GroupMemory.MESSAGES_MIN : Integer.MAX_VALUE);
+        int allowed = inFlightMax - index.leaseCount() - index.deadLetterBacklog();
+        return Math.min(breaker.allowance(), allowed);
     }
 
     /**
-     * Ends the wait of one member for each selection. If messages are left after its request, that event wakes the
-     * next.
+     * Ends the wait of members that could get messages now. They get an empty response, and send their request again.
+     * Among the members that wait for the same selection, only one is woken. If messages are left after its request,
+     * the event of that request wakes the next one.
      */
     void wakeWaiters() {
         wakeAgainMillis = Long.MAX_VALUE;
@@ -309,21 +394,23 @@ final class LeaseManager {
         int remaining = Math.min(
                 allowance(),
                 state.index().flows.deliverableCount() + state.index().flows.isolatedCount());
-        Map<Selection, Boolean> known = new HashMap<>();
+        Map<Selection, Boolean> hasMessagesBySelection = new HashMap<>();
         for (var entries = waiters.entrySet().iterator(); entries.hasNext(); ) {
             Map.Entry<WaitKey, Waiter> entry = entries.next();
             if (entry.getValue().untilMillis() <= context.nowMillis) {
+                release(entry.getKey(), entry.getValue());
                 entries.remove();
             } else if (remaining <= 0) {
                 return;
             } else if (hasMessagesFor(
-                    entry.getKey().memberId(), entry.getValue().selection(), known)) {
+                    entry.getKey().memberId(), entry.getValue().selection(), hasMessagesBySelection)) {
                 ShareReply empty = acquired(List.of());
                 for (Long waitId : entry.getValue().waitIds()) {
                     context.completions.add(new StateChange.Completion<>(waitId, empty));
                 }
-                known.put(entry.getValue().selection(), false);
+                hasMessagesBySelection.put(entry.getValue().selection(), false);
                 wakeAgainMillis = context.nowMillis + WAKE_AGAIN_MILLIS;
+                release(entry.getKey(), entry.getValue());
                 entries.remove();
                 remaining--;
             }
@@ -373,7 +460,10 @@ final class LeaseManager {
         return settled;
     }
 
-    /** Settles by Kafka's rules, because its responses have only one error code for each partition. */
+    /**
+     * Settles by Kafka's rules. A Kafka response has only one error code for each partition, so if one offset of a
+     * partition is invalid, none of that partition's actions is applied.
+     */
     private ShareReply.Settled.Builder settleByPartition(String memberId, List<LeaseAction> actions) {
         Map<PartitionKey, Long> lastNotHeld = new TreeMap<>();
         for (LeaseAction action : actions) {
@@ -381,7 +471,8 @@ final class LeaseManager {
             (isRefused ? action.getOffsetsList() : findHeld(memberId, action).otherOffsets())
                     .forEach(offset -> lastNotHeld.merge(partitionOf(action), offset, Math::max));
         }
-        // Kafka ignores offsets below the start offset. Finding that takes linear time, so only a miss does it.
+        // Kafka ignores offsets below the start offset. Computing the start offsets takes a walk over all messages, so
+        // it is done only if the settlement names an offset that the member does not hold.
         if (!lastNotHeld.isEmpty()) {
             Map<PartitionKey, Long> starts = new HashMap<>();
             state.cursors.forEach((key, cursor) -> starts.put(key, state.lanes.startOffset(key, cursor.getPosition())));
@@ -398,7 +489,8 @@ final class LeaseManager {
     }
 
     /**
-     * A Kafka consumer that releases only one record of its poll, and accepts a later one, has singled that record out.
+     * Marks a release as the failure of that one record, if the consumer has released nothing else and has accepted a
+     * later record. The consumer has then continued after the failure, so the record's last attempt needs no isolation.
      */
     private static List<LeaseAction> withKnownFailure(List<LeaseAction> actions) {
         List<LeaseAction> releases = actions.stream()
@@ -449,9 +541,12 @@ final class LeaseManager {
     }
 
     /**
-     * A Kafka consumer asks all brokers at once, and then works through their responses one by one. When it has
-     * finished one, the leases of those that waited behind it start again. A later response cannot have been ahead of
-     * them, so the leases of a response that was lost still expire.
+     * Restarts the timers of the leases that were queued in the consumer behind a finished one. A Kafka consumer asks
+     * all brokers at once, and then processes their responses one by one, so a lease could expire before its processing
+     * starts.
+     *
+     * <p>Leases that were granted well before the finished one are not restarted. The consumer would have processed
+     * them first, so their response was probably lost, and they must expire.
      */
     private void restartQueuedLeases(String memberId, MessageRange finished) {
         for (MessageRange other : state.index().leasedBy(memberId)) {
@@ -481,16 +576,15 @@ final class LeaseManager {
 
     private void apply(String memberId, LeaseAction action, Collection<MessageRange> held, boolean kafka) {
         markActive(partitionOf(action));
-        int count = MessageRange.countMessages(held);
         if (kafka && action.getAction() != Action.RENEW) {
             restartQueuedLeases(memberId, held.iterator().next());
         }
-        String reason = action.getReason();
+        String reason = truncateIfMemoryIsFull(action.getReason());
         OptionalLong delayMillis = action.hasDelayMillis() ? OptionalLong.of(action.getDelayMillis()) : GROUP_BACKOFF;
         switch (action.getAction()) {
             case ACKNOWLEDGE -> {
                 state.finish(held, Outcome.ACKNOWLEDGED);
-                breaker.record(false, count);
+                breaker.record(false, held);
             }
             case RELEASE ->
                 retry(
@@ -500,23 +594,23 @@ final class LeaseManager {
                         action.getFailedAlone());
             case REJECT -> {
                 state.transition(held, message -> failed(message, reason.isEmpty() ? "rejected" : reason));
-                breaker.record(true, count);
+                breaker.record(true, held);
             }
-            // The same state again makes the index restart the lease's timer. Only a Kafka client learns of a new
-            // duration.
+            // Writing the LEASED state again restarts the timer of the lease. A Kafka client is sent the current
+            // duration with each renewal. A native client knows only the original one, so its lease keeps that.
             case RENEW ->
                 state.transition(held, message -> message.delivery.toBuilder()
                         .setLeaseMillis(kafka ? state.settings.leaseMillis() : message.delivery.getLeaseMillis()));
             case RETURN -> returnUncounted(held);
             case UNREADABLE -> {
                 returnUncounted(held);
-                avoidedUntilMillis.put(partitionOf(action), context.nowMillis + AVOID_MILLIS);
+                readFailures.add(partitionOf(action), held, action.getLocalStartOffset(), context.nowMillis);
             }
             case LOST -> state.finish(held, Outcome.LOST);
             case ACTION_UNSPECIFIED, UNRECOGNIZED -> throw new IllegalStateException("unexpected action: " + action);
         }
-        // A renewal has no receipt, because its repetition must fail once the lease has ended.
-        // By Kafka's rules, no settlement can be repeated.
+        // A receipt lets a repeated settlement succeed after its lease has ended. A renewal gets none, because it must
+        // fail once the lease has ended. Kafka's protocol does not allow a repeated settlement at all.
         if (!kafka && action.getAction() != Action.RENEW) {
             StoredReceipt.Builder receipt = StoredReceipt.newBuilder()
                     .setMemberId(memberId)
@@ -533,12 +627,29 @@ final class LeaseManager {
         }
     }
 
+    /**
+     * Truncates a failure reason if the group's owner has no memory left. Refusing the settlement is not an option,
+     * because settlements are what frees memory.
+     */
+    private String truncateIfMemoryIsFull(String reason) {
+        if (reason.codePointCount(0, reason.length()) <= SHORT_REASON_LENGTH) {
+            return reason;
+        }
+        state.chargeMemory(); // Earlier actions of the same settlement may have added reasons.
+        return state.memory.isExhausted()
+                ? reason.substring(0, reason.offsetByCodePoints(0, SHORT_REASON_LENGTH))
+                : reason;
+    }
+
     void leave(String memberId) {
-        waiters.keySet().removeIf(key -> key.memberId().equals(memberId));
+        removeWaiters((key, waiter) -> key.memberId().equals(memberId));
         returnUncounted(List.copyOf(state.index().leasedBy(memberId)));
     }
 
-    /** A disconnected member may still be processing its messages, so it keeps them if the group orders keys. */
+    /**
+     * Ends the leases of a share session. After a disconnect, the member may still be processing its messages. With key
+     * order, it therefore keeps them until they expire, so that no key is processed by two consumers at once.
+     */
     ShareReply endSession(ShareCommand.EndSession end) {
         String memberId = context.memberKey(end.getMemberId());
         List<MessageRange> held = state.index().leasedBy(memberId).stream()
@@ -552,6 +663,7 @@ final class LeaseManager {
         return ShareMessages.DONE;
     }
 
+    /** Makes leased messages available again, without counting the delivery as an attempt. */
     private void returnUncounted(Collection<MessageRange> held) {
         state.transition(held, message -> message.next(Status.AVAILABLE).setCount(message.delivery.getCount() - 1));
     }
@@ -560,7 +672,7 @@ final class LeaseManager {
     private void retry(Collection<MessageRange> held, OptionalLong delayMillis, String reason, boolean failedAlone) {
         ShareSettings settings = state.settings;
         long pauseMillis = settings.breakerPauseMillis() * (breaker.isOpen() ? PROBE_DELAY_PAUSES : 1);
-        breaker.record(true, MessageRange.countMessages(held));
+        breaker.record(true, held);
         state.count(
                 Outcome.RETRIED,
                 held.stream()
@@ -582,11 +694,7 @@ final class LeaseManager {
     }
 
     private StoredDelivery.Builder delayed(MessageRange message, long delayMillis) {
-        return delayMillis == 0
-                ? message.next(Status.AVAILABLE)
-                : message.next(Status.DELAYED)
-                        .setRetryAtMillis(context.nowMillis + delayMillis)
-                        .setLeaseMillis(delayMillis > Integer.MAX_VALUE ? 0 : (int) delayMillis);
+        return delayMillis == 0 ? message.next(Status.AVAILABLE) : message.nextDelayed(context.nowMillis, delayMillis);
     }
 
     private static StoredDelivery.Builder failed(MessageRange message, String reason) {

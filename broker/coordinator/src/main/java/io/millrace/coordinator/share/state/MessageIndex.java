@@ -19,7 +19,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The tracked messages of a group by what can happen to them next. It is derived from the stored state.
+ * An index of a group's tracked messages by status, member, record key and due time. It is derived from the stored
+ * state.
  *
  * <p>With key ordering, an available message is deliverable only if it is the oldest unfinished one of its key. A
  * message that is leased, waits for a retry or is becoming a dead letter therefore blocks exactly its own key.
@@ -40,7 +41,10 @@ final class MessageIndex {
 
     final FlowIndex flows;
 
-    /** By each offset. There is at most one lease per offset, because a settlement names a message by its offset. */
+    /**
+     * The leased ranges of each partition, under each of their offsets. An offset has at most one lease, because a
+     * settlement names a message only by its offset.
+     */
     private final Map<PartitionKey, MessageMap> leases = new TreeMap<>();
 
     /** The number of messages in {@link #leases}. */
@@ -49,7 +53,7 @@ final class MessageIndex {
     private final Map<String, Set<MessageRange>> leasesByMember = new HashMap<>();
     private final Map<String, Integer> lastAttemptsByMember = new HashMap<>();
 
-    /** The unfinished messages of each key hash, by sequence. Empty without key ordering. */
+    /** The tracked messages of each key hash, by sequence. Empty without key ordering. */
     private final Map<Long, ArrayDeque<MessageRange>> byKey = new HashMap<>();
 
     private final ShareSettings settings;
@@ -72,7 +76,7 @@ final class MessageIndex {
         return leaseCount;
     }
 
-    /** Returns 0 without key order. */
+    /** Returns the number of tracked messages with a key hash, or 0 if the group does not order keys. */
     int countWithKey(long keyHash) {
         ArrayDeque<MessageRange> sameKey = byKey.get(keyHash);
         return sameKey == null ? 0 : sameKey.size();
@@ -102,7 +106,10 @@ final class MessageIndex {
         return sameKey == null ? message : sameKey.getFirst();
     }
 
-    /** Returns the dead letters that slow the group down. None do while a write fails, because the group would stop. */
+    /**
+     * Returns the number of dead letters that wait for a write, which count against the limit on leases. Returns 0
+     * while a write is failing, because an unavailable dead-letter topic would otherwise stop all deliveries.
+     */
     int deadLetterBacklog() {
         return deadLettersFailing
                 ? 0
@@ -180,8 +187,9 @@ final class MessageIndex {
             case DELAYED -> {
                 delayedCount += message.size();
 
-                // The stored time is too late if the clock has been set back since.
-                int delayMillis = message.delivery.getLeaseMillis();
+                // If the clock has been set back since the delay began, the stored time is too far away. The message
+                // therefore waits at most the whole delay from now.
+                int delayMillis = message.delayMillis();
                 message.retryAtMillis = Math.min(
                         message.delivery.getRetryAtMillis(),
                         delayMillis == 0 ? Long.MAX_VALUE : nowMillis + delayMillis);

@@ -17,8 +17,9 @@ import org.jspecify.annotations.Nullable;
  *  cursor ──▶ lane of its level ──▶ lane of its flow ──▶ lane of its record key ──▶ tracked
  * </pre>
  *
- * <p>A message skips the stages that it does not need. With key order, it never skips one that holds its record key,
- * but joins the same lane. Lanes are first in, first out, so the messages of a key are tracked in their order.
+ * <p>A message skips the stages that it does not need. With key order, if a lane at some stage holds an earlier message
+ * of the same record key, the message joins that lane, even if it belongs to another level or flow. Lanes are first in,
+ * first out, so the messages of a key are tracked in their order.
  *
  * <p>Each placement changes the state at once, because the next one depends on it. {@link #finish} logs them together.
  */
@@ -29,10 +30,10 @@ final class MessageIntake {
 
     private final ShareGroupState state;
     private final long nowMillis;
-    private final StoredShareMessages.Builder tracked = StoredShareMessages.newBuilder();
-    private final LaneTable.Appender lanes;
+    private final StoredShareMessages.Builder trackedRecord = StoredShareMessages.newBuilder();
+    private final LaneTable.Appender appender;
     /** The latest tracked messages, which become one range. */
-    private final List<StoredShareMessage> range = new ArrayList<>();
+    private final List<StoredShareMessage> openRange = new ArrayList<>();
 
     private long sequence;
     private int redriven;
@@ -41,7 +42,7 @@ final class MessageIntake {
         this.state = state;
         this.nowMillis = context.nowMillis;
         this.budget = new MemoryBudget(state, context);
-        this.lanes = state.lanes.new Appender(nowMillis);
+        this.appender = state.lanes.new Appender(nowMillis);
         this.sequence = state.lastSequence();
     }
 
@@ -51,7 +52,7 @@ final class MessageIntake {
      * @param source the part of a lane that the message leaves, or null for a cursor
      */
     boolean add(StoredShareMessage found, Lane.@Nullable Chunk source) {
-        StoredShareMessage message = complete(found, source);
+        StoredShareMessage message = withGroupFields(found, source);
         boolean keyOrdered = state.settings.keyOrdered();
         int firstStage = source == null ? 0 : STAGES.indexOf(source.lane.id.kind()) + 1;
         int endStage = keyOrdered ? STAGES.size() : state.settings.classifies() ? STAGES.indexOf(Kind.KEY) : 0;
@@ -70,9 +71,11 @@ final class MessageIntake {
                     || (budget.isInUse(kind) && state.lanes.find(partition, id) != null)
                     || budget.overflows(partition, id)) {
                 if (source == null ? budget.cursorsMayFillLanes() : budget.allows(MemoryBudget.Use.DELIVERY)) {
-                    lanes.add(partition, id, message, keyOrdered);
+                    appender.add(partition, id, message, keyOrdered);
                     return true;
                 } else if (holder != null || (source == null && state.lanes.hasReadable(partition, nowMillis))) {
+                    // There is no memory for the lane. Going on would overtake an earlier message of the key, or take
+                    // the memory that the partition's lanes need to drain.
                     return false;
                 }
             }
@@ -80,7 +83,11 @@ final class MessageIntake {
         return track(message);
     }
 
-    private StoredShareMessage complete(StoredShareMessage found, Lane.@Nullable Chunk source) {
+    /**
+     * Adds what the log does not have to a scanned message: its sequence, the start of its time to live, and the level,
+     * fairness key and delivery state that its lane has stored.
+     */
+    private StoredShareMessage withGroupFields(StoredShareMessage found, Lane.@Nullable Chunk source) {
         // A redrive restarts the time to live, or the message would fail again at once. A producer's timestamp in the
         // future does not extend it.
         boolean startsNow = found.getDeadLetterTopicId() != 0 || found.getTimestampMillis() < 0;
@@ -103,7 +110,7 @@ final class MessageIntake {
     }
 
     private boolean track(StoredShareMessage message) {
-        if (!range.isEmpty() && !continuesRange(message)) {
+        if (!openRange.isEmpty() && !continuesRange(message)) {
             endRange();
         }
         if (isFull()) {
@@ -111,14 +118,14 @@ final class MessageIntake {
         }
         sequence++;
         redriven += message.getDeadLetterTopicId() == 0 ? 0 : 1;
-        range.add(message);
+        openRange.add(message);
 
         return true;
     }
 
     private boolean continuesRange(StoredShareMessage message) {
-        StoredShareMessage first = range.get(0);
-        return range.size() < MessageRange.SIZE_MAX
+        StoredShareMessage first = openRange.get(0);
+        return openRange.size() < MessageRange.SIZE_MAX
                 && !state.settings.keyOrdered()
                 && state.settings.ttlMillis() == 0
                 && message.getDeadLetterTopicId() == 0
@@ -129,26 +136,26 @@ final class MessageIntake {
     }
 
     private void endRange() {
-        if (!range.isEmpty()) {
-            MessageRange added = new MessageRange(range, range.get(0).getDelivery());
+        if (!openRange.isEmpty()) {
+            MessageRange added = new MessageRange(openRange, openRange.get(0).getDelivery());
             state.add(added);
-            RangeEncoding.add(added, tracked);
-            range.clear();
+            RangeEncoding.add(added, trackedRecord);
+            openRange.clear();
         }
     }
 
     /** Returns whether no further message can be tracked. */
     boolean isFull() {
-        return budget.capacity() <= range.size();
+        return budget.capacity() <= openRange.size();
     }
 
-    /** Must precede any other change of the state. */
+    /** Logs all placements. The caller must not change the group's state in any other way before this call. */
     void finish() {
         endRange();
-        if (tracked.getMessagesCount() + tracked.getRangesCount() > 0) {
-            state.log(ShareGroupState.newRecord().setMessages(tracked).build());
+        if (trackedRecord.getMessagesCount() + trackedRecord.getRangesCount() > 0) {
+            state.log(ShareGroupState.newRecord().setMessages(trackedRecord).build());
         }
-        lanes.finish()
+        appender.finish()
                 .ifPresent(added ->
                         state.log(ShareGroupState.newRecord().setLanes(added).build()));
         state.count(ShareEffect.Outcome.REDRIVEN, redriven);

@@ -2,6 +2,7 @@ package io.millrace.coordinator.share.state;
 
 import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredShareMessage;
+import io.millrace.node.capacity.StateBytes;
 import io.millrace.protocol.PartitionKey;
 import java.util.Collection;
 import java.util.List;
@@ -10,18 +11,19 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Unfinished messages with consecutive sequences, and with the same partition, flow and delivery state. Payloads stay
- * in the log. A range never changes its messages: {@link ShareGroupState#split} replaces it with smaller ones.
+ * Tracked messages with consecutive sequences, and with the same partition, flow and delivery state. A <i>sequence</i>
+ * numbers the messages of a group in the order in which they became tracked. Payloads stay in the log. A range never
+ * changes its messages: {@link ShareGroupState#split} replaces it with smaller ones.
  *
- * <p>Ranges save work for each message. A message has a range of its own if it is redriven or
- * has failed for good, if the group has key order or a time to live, and after a replay. With priorities or fairness
- * keys, ranges form when messages leave the lane of their flow.
+ * <p>A range is indexed, leased and settled as a whole, which is cheaper than handling each message. A message has a
+ * range of its own if it is redriven or has failed for good, if the group has key order or a time to live, and after a
+ * replay. With priorities or fairness keys, ranges form only when messages leave the lane of their flow.
  */
 final class MessageRange implements Comparable<MessageRange> {
     /** Limits the work of splitting a range for each of its messages. */
     static final int SIZE_MAX = 256;
 
-    /** The constant fields of each message. Their own delivery states are outdated. */
+    /** The constant fields of each message. Ignore their delivery fields: {@link #delivery} is the current state. */
     final List<StoredShareMessage> messages;
     /** The first message. */
     final StoredShareMessage stored;
@@ -67,6 +69,19 @@ final class MessageRange implements Comparable<MessageRange> {
         return messages.size();
     }
 
+    /** Returns the heap of the strings that clients have chosen, as if each message had its own. */
+    long textBytes() {
+        return textBytes(delivery);
+    }
+
+    /** Returns what {@link #textBytes()} would be in another delivery state. */
+    long textBytes(StoredDelivery in) {
+        return size()
+                * (StateBytes.of(stored.getFairnessKey())
+                        + StateBytes.of(in.getMemberId())
+                        + StateBytes.of(in.getReason()));
+    }
+
     /** Returns the sequence of the first message. */
     long sequence() {
         return stored.getSequence();
@@ -100,6 +115,21 @@ final class MessageRange implements Comparable<MessageRange> {
                 .setFailedAlone(delivery.getFailedAlone());
     }
 
+    /**
+     * Returns the state in which the messages wait for a retry. The stored format has one field for the duration of a
+     * lease and that of a delay. Only this method and {@link #delayMillis} use it for a delay.
+     */
+    StoredDelivery.Builder nextDelayed(long nowMillis, long delayMillis) {
+        return next(StoredDelivery.Status.DELAYED)
+                .setRetryAtMillis(nowMillis + delayMillis)
+                .setLeaseMillis(delayMillis > Integer.MAX_VALUE ? 0 : (int) delayMillis);
+    }
+
+    /** Returns the whole duration of a DELAYED range's delay, or 0 if it is not known. */
+    int delayMillis() {
+        return delivery.getLeaseMillis();
+    }
+
     /** Returns a copy with the messages from one index up to another, which is not a part of the group's state yet. */
     MessageRange part(int from, int until) {
         MessageRange part = new MessageRange(messages.subList(from, until), delivery);
@@ -107,7 +137,7 @@ final class MessageRange implements Comparable<MessageRange> {
         return part;
     }
 
-    /** Returns a range for each message, for reading only. */
+    /** Returns a range for each message. They may be copies, so they must not be used in a transition. */
     Stream<MessageRange> singles() {
         return size() == 1 ? Stream.of(this) : IntStream.range(0, size()).mapToObj(i -> part(i, i + 1));
     }

@@ -16,12 +16,13 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The move of retries from the tracked messages into lanes, once a read-ahead of them waits. A lane has the retries of
- * one level that are due at about the same time, whatever their tenants are. When it is due, {@link LanePlanner} reads
- * it like any other lane of that level.
+ * The move of waiting retries from the tracked messages into lanes, which frees their memory. It runs when as many
+ * retries have accumulated as the group's read-ahead has messages. A lane has the retries of one level that are due at
+ * about the same time, whatever their fairness keys are. When it is due, {@link LanePlanner} reads it like any other
+ * lane of that level.
  */
 final class RetryLanes {
-    /** A retry is at most this fraction of its backoff late. */
+    /** Due times are rounded up, so that retries share lanes. That adds at most this fraction of the backoff. */
     private static final int LATENESS_DIVISOR = 16;
     /** A chunk for fewer messages would save nothing. */
     private static final int CHUNK_MESSAGES_MIN = 4;
@@ -33,8 +34,11 @@ final class RetryLanes {
     private final ShareGroupState state;
     private final ShareContext context;
 
-    /** How many retries the latest move has left, so that it is not repeated for the same ones. */
-    private int remaining;
+    /**
+     * How many retries the latest move had to leave tracked. They do not count toward the next move, because each event
+     * would otherwise try to move them again.
+     */
+    private int unmovedCount;
 
     RetryLanes(ShareGroupState state, ShareContext context) {
         this.state = state;
@@ -43,10 +47,10 @@ final class RetryLanes {
 
     void moveIfNeeded() {
         int delayed = state.index().delayedCount;
-        remaining = Math.min(remaining, delayed);
-        if (delayed > remaining && delayed - remaining >= new MemoryBudget(state, context).readAhead) {
+        unmovedCount = Math.min(unmovedCount, delayed);
+        if (delayed > unmovedCount && delayed - unmovedCount >= new MemoryBudget(state, context).readAhead) {
             int moved = move();
-            remaining = moved >= MESSAGES_MAX ? 0 : delayed - moved;
+            unmovedCount = moved >= MESSAGES_MAX ? 0 : delayed - moved;
         }
     }
 
@@ -55,7 +59,7 @@ final class RetryLanes {
                 .filter(this::canMove)
                 .collect(Collectors.groupingBy(this::destinationOf, LinkedHashMap::new, Collectors.toList()));
         byDestination.values().removeIf(ranges -> MessageRange.countMessages(ranges) < CHUNK_MESSAGES_MIN);
-        LaneTable.Appender lanes = state.lanes.new Appender(context.nowMillis);
+        LaneTable.Appender appender = state.lanes.new Appender(context.nowMillis);
         int moved = 0;
         for (Map.Entry<Destination, List<MessageRange>> group : byDestination.entrySet()) {
             Destination to = group.getKey();
@@ -70,7 +74,7 @@ final class RetryLanes {
             ranges.stream()
                     .flatMap(range -> range.messages.stream())
                     .sorted(Comparator.comparingLong(StoredShareMessage::getOffset))
-                    .forEach(message -> lanes.add(
+                    .forEach(message -> appender.add(
                             to.partition(),
                             to.lane(),
                             message.toBuilder().setDelivery(to.delivery()).build(),
@@ -79,15 +83,16 @@ final class RetryLanes {
                 state.untrack(ranges);
             }
         }
-        lanes.finish()
+        appender.finish()
                 .ifPresent(added ->
                         state.log(ShareGroupState.newRecord().setLanes(added).build()));
         return moved;
     }
 
     /**
-     * With key order, later messages of a key join the lane that holds it. Those that the group already has would overtake
-     * the retry, so it stays tracked if there are any.
+     * Returns whether a range is a waiting retry that may move to a lane. With key order, the retry must be the only
+     * message of its key that the group has. Messages that are scanned later join its lane and stay behind it, but
+     * those that are already tracked or in another lane would overtake it.
      */
     private boolean canMove(MessageRange range) {
         long keyHash = range.stored.getKeyHash();
@@ -100,9 +105,8 @@ final class RetryLanes {
     }
 
     private Destination destinationOf(MessageRange range) {
-        long step = Long.highestOneBit(Math.max(
-                1,
-                Math.max(range.delivery.getLeaseMillis(), range.retryAtMillis - context.nowMillis) / LATENESS_DIVISOR));
+        long step = Long.highestOneBit(
+                Math.max(1, Math.max(range.delayMillis(), range.retryAtMillis - context.nowMillis) / LATENESS_DIVISOR));
         long retryAtMillis = (range.retryAtMillis / step + 1) * step;
         return new Destination(
                 range.partition(),

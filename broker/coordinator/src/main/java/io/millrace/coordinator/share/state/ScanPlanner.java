@@ -26,12 +26,14 @@ import java.util.function.LongPredicate;
 import java.util.stream.Stream;
 
 /**
- * The cursors of one group. It scans a partition while consumers ask for its topic and it has few deliverable messages,
- * which takes it past the messages of blocked keys. With priorities or fairness keys, it scans to the end of the log.
- * Each cursor has at most one current scan.
+ * The planner of a group's scans, which move its cursors. It scans a partition while consumers ask for its topic and
+ * the partition has few deliverable messages. Messages behind a blocked key are not deliverable, so the cursor
+ * continues past them. With priorities or fairness keys, it scans to the end of the log. Each cursor has at most one
+ * current scan.
  *
- * <p>A topic's redrive cursor scans its dead-letter topic. The dead letters below its resolved offset were redriven or
- * purged. Those from its position to its end offset still wait for their redrive.
+ * <p>A topic's <i>redrive cursor</i> scans its dead-letter topic, and has three offsets there. An operator has redriven
+ * or purged all dead letters below the <i>resolved offset</i>. The redriven ones from the <i>position</i> up to the
+ * <i>end offset</i> have not been scanned yet.
  */
 final class ScanPlanner {
 
@@ -41,8 +43,9 @@ final class ScanPlanner {
     static final int RECORDS_MAX = 2_000;
     private static final long DEMAND_MILLIS = 30_000;
     /**
-     * Beyond this number of scans, only those of idle partitions are long polls. The others may read a backlog, so the
-     * runtime must limit how many run at once.
+     * The runtime limits how many effects run at once, but exempts long polls. A long poll that finds a backlog does
+     * use memory. When this many scans are in flight, a new scan is therefore a long poll only if its partition was
+     * idle.
      */
     private static final int UNLIMITED_SCANS_MAX = 512;
 
@@ -54,15 +57,18 @@ final class ScanPlanner {
 
     private final ShareGroupState state;
     private final ShareContext context;
-    private final LanePlanner lanes;
+    private final LanePlanner lanePlanner;
 
     /** The scans by effect id. They are not stored, because a new coordinator scans again from the cursors. */
     private final Map<Long, ShareEffect.Scan> inFlight = new HashMap<>();
 
     /** The id of each cursor's current scan. Other scans in flight are from before a reset, and are ignored. */
-    private final Map<PartitionKey, Long> scanning = new HashMap<>();
+    private final Map<PartitionKey, Long> currentScanIds = new HashMap<>();
 
-    /** By topic id. A group without consumers stops scanning, so its backlog stays in the log and takes no heap. */
+    /**
+     * Until when each topic id counts as being consumed. A group without consumers stops scanning, so its backlog stays
+     * in the log and takes no heap.
+     */
     private final Map<Long, Long> demandUntilMillis = new HashMap<>();
 
     /** The highest log start offsets seen. The search for deleted records runs only when one of them rises. */
@@ -70,11 +76,14 @@ final class ScanPlanner {
 
     /** The cursors whose last scan found the end of the partition. */
     private final Set<PartitionKey> idle = new HashSet<>();
-    /** The cursors whose next message belongs in a lane that has no memory. Another scan would end in the same way. */
+    /**
+     * The cursors that cannot advance, because their next message must join a lane and there is no memory for that.
+     * They are not scanned until that may have changed, because the scan would stop at the same message.
+     */
     private final Set<PartitionKey> awaitsLane = new HashSet<>();
 
-    ScanPlanner(ShareGroupState state, ShareContext context, LanePlanner lanes) {
-        this.lanes = lanes;
+    ScanPlanner(ShareGroupState state, ShareContext context, LanePlanner lanePlanner) {
+        this.lanePlanner = lanePlanner;
         this.state = state;
         this.context = context;
     }
@@ -84,7 +93,8 @@ final class ScanPlanner {
         int known = cursorsOf(topic.getId()).size();
         Optional<ApiError> full = checkNewCursors(topic, topic.getPartitions() - known);
         if (full.isPresent()) {
-            return full;
+            // The group keeps consuming its known partitions. A later heartbeat adds the new ones, from their start.
+            return known > 0 && checkMemory(topic.getPartitions() - known).isPresent() ? Optional.empty() : full;
         }
         long start = state.settings.kafkaDefaults() ? ShareEffect.UNDECIDED : state.settings.startPosition();
         for (int partition = known; partition < topic.getPartitions(); partition++) {
@@ -103,7 +113,12 @@ final class ScanPlanner {
                     "with topic '" + topic.getName() + "', the group would have more than "
                             + context.limits.partitionsMax() + " partitions; use several groups"));
         }
-        return context.partitions.check(state.owner(), count);
+        return context.partitions.check(state.owner(), count).or(() -> checkMemory(count));
+    }
+
+    private Optional<ApiError> checkMemory(int newCursors) {
+        state.chargeMemory(); // The same heartbeat may have added the cursors of other topics.
+        return state.memory.check(GroupMemory.Part.PARTITIONS, newCursors * GroupMemory.PARTITION_BYTES);
     }
 
     /** Checks all topics before it writes its one record, so that a rejected reset changes nothing. */
@@ -126,8 +141,8 @@ final class ScanPlanner {
         removed.removeIf(id -> cursorsOf(id).isEmpty());
         state.write(ShareGroupState.newRecord().setReset(reset.addAllRemovedTopicIds(removed)));
         // A scan in flight began at the old position. Its result would move the cursor and undo the reset.
-        reset.getCursorsList().forEach(cursor -> scanning.remove(ShareGroupState.keyOf(cursor)));
-        scanning.keySet().retainAll(state.cursors.keySet());
+        reset.getCursorsList().forEach(cursor -> currentScanIds.remove(ShareGroupState.keyOf(cursor)));
+        currentScanIds.keySet().retainAll(state.cursors.keySet());
         demandUntilMillis.clear();
         logStarts.clear();
         return reply().setWasReset(ShareReply.WasReset.newBuilder().addAllRemovedTopicIds(removed))
@@ -160,8 +175,9 @@ final class ScanPlanner {
     }
 
     /**
-     * Returns whether no start depends on the time of its lookup any more. Until then, a record that an application
-     * produces after subscribing could precede the lookup, and would never be delivered.
+     * Returns false while a cursor of the topic still has to look up its start at the end of the log or by a duration.
+     * The result of such a lookup depends on when it runs, so a member's join waits for it. Otherwise, a record that
+     * the application produces after subscribing could be written before the lookup, and would never be delivered.
      */
     boolean hasStartOffsets(long topicId) {
         return cursorsOf(topicId).stream()
@@ -169,7 +185,10 @@ final class ScanPlanner {
                 .noneMatch(position -> position == ShareEffect.LATEST || position == ShareEffect.BY_DURATION);
     }
 
-    /** As in Kafka, {@code auto.offset.reset} can still change between a member's join and its first fetch. */
+    /**
+     * Gives the undecided cursors of a topic the start position from the settings. For a Kafka consumer, this happens
+     * at its first fetch, because Kafka lets {@code auto.offset.reset} change between the join and that fetch.
+     */
     void decideStart(long topicId) {
         cursorsOf(topicId).stream()
                 .filter(cursor -> cursor.getPosition() == ShareEffect.UNDECIDED)
@@ -202,6 +221,7 @@ final class ScanPlanner {
         idle.removeIf(partition -> isDeleted.test(partition.topicId()));
     }
 
+    /** Redrives or purges all unresolved dead letters of a topic below an offset. */
     ShareReply resolveDeadLetters(ShareCommand.ResolveDeadLetters command) {
         if (cursorsOf(command.getTopicId()).isEmpty()) {
             return rejected(NEVER_CONSUMED);
@@ -278,13 +298,15 @@ final class ScanPlanner {
     void startScans() {
         long inFlightMax = inFlight.size() + context.scans.available(state.owner());
         MemoryBudget budget = new MemoryBudget(state, context);
-        int readAhead = budget.partitionReadAhead();
-        // A nearly full group would read a whole batch for each message that it finishes.
-        boolean hasCapacity = budget.capacity() * 2 >= context.limits.groupTrackedMin()
+        int partitionReadAhead = budget.partitionReadAhead();
+        // Wait until there is capacity for several messages. Otherwise, a nearly full group would read a whole batch
+        // for each message that it finishes.
+        boolean hasCapacity = budget.capacity() * 2 >= budget.trackedMin
                 && state.index().deadLetterBacklog() < context.limits.inFlightMax() / 4;
         awaitsLane.removeIf(key -> budget.cursorsMayFillLanes()
                 || state.lanes.of(key).isEmpty()
                 || state.lanes.hasReadable(key, context.nowMillis));
+        lanePlanner.startRoundIfNeeded(budget);
         for (PartitionKey key : state.lanes.partitions()) {
             // A restore adds the lanes before their cursor.
             StoredCursor cursor = state.cursors.get(key);
@@ -294,19 +316,19 @@ final class ScanPlanner {
                     && isWanted(key)
                     && inFlight.size() < inFlightMax
                     && context.scansInFlight < SCANS_MAX) {
-                lanes.plan(key, budget, !hasDemand(key)).ifPresent(this::start);
+                lanePlanner.plan(key, budget, !hasDemand(key)).ifPresent(this::start);
             }
         }
         state.cursors.forEach((key, cursor) -> {
-            if (!scanning.containsKey(key)
+            if (!currentScanIds.containsKey(key)
                     && cursor.getPosition() != ShareEffect.UNDECIDED
                     && inFlight.size() < inFlightMax
                     && context.scansInFlight < SCANS_MAX
                     && (cursor.getPosition() < 0 || (hasCapacity && needsMessages(key, cursor, budget)))) {
                 boolean isRedrive = key.partition() == REDRIVE_PARTITION;
                 int wanted = isRedrive || !state.settings.filter().isEmpty()
-                        ? 2 * readAhead
-                        : Math.min(2 * readAhead, budget.capacity());
+                        ? 2 * partitionReadAhead
+                        : Math.min(2 * partitionReadAhead, budget.capacity());
                 boolean wasIdle = idle.remove(key);
                 boolean isLongPoll = context.scansInFlight < UNLIMITED_SCANS_MAX || wasIdle;
                 ShareEffect.Scan scan = new ShareEffect.Scan(
@@ -316,7 +338,7 @@ final class ScanPlanner {
                         cursor.getPosition(),
                         isRedrive ? key.topicId() : 0,
                         isRedrive ? "" : state.settings.filter(),
-                        Math.min(RECORDS_MAX, Math.max(wanted, context.limits.groupTrackedMin())),
+                        Math.min(RECORDS_MAX, Math.max(wanted, budget.trackedMin)),
                         isLongPoll ? ShareEffect.LONG_POLL_MILLIS : SHORT_POLL_MILLIS,
                         state.consumer(),
                         !isRedrive && cursor.getPosition() >= 0 && !hasDemand(key),
@@ -324,7 +346,7 @@ final class ScanPlanner {
                         Math.max(0, context.nowMillis - state.settings.startAgeMillis()),
                         state.settings.classification(),
                         List.of());
-                scanning.put(key, scan.id());
+                currentScanIds.put(key, scan.id());
                 start(scan);
             }
         });
@@ -345,7 +367,8 @@ final class ScanPlanner {
     private boolean needsMessages(PartitionKey key, StoredCursor cursor, MemoryBudget budget) {
         MessageIndex index = state.index();
         if (key.partition() == REDRIVE_PARTITION) {
-            // The read-ahead of many flows must not keep a redrive waiting.
+            // With many flows, the group can always have many deliverable messages, and the redrive would never start.
+            // Such a group therefore counts only its redriven messages.
             return cursor.getPosition() < cursor.getEndOffset()
                     && (!state.settings.classifies()
                             ? index.flows.deliverableCount() < 3 * context.limits.readAhead()
@@ -358,6 +381,7 @@ final class ScanPlanner {
                         : isLow && !state.lanes.hasReadable(key, context.nowMillis) && !awaitsLane.contains(key));
     }
 
+    /** Returns whether a partition may be read. With a time to live, messages must expire even without consumers. */
     private boolean isWanted(PartitionKey key) {
         return state.settings.ttlMillis() > 0 || hasDemand(key);
     }
@@ -375,9 +399,17 @@ final class ScanPlanner {
     void cancel(long effectId) {
         ShareEffect.Scan scan = inFlight.remove(effectId);
         if (scan != null && scan.offsets().isEmpty()) {
-            scanning.remove(cursorKeyOf(scan), effectId);
+            currentScanIds.remove(cursorKeyOf(scan), effectId);
         } else if (scan != null) {
-            lanes.cancel(scan.partition());
+            lanePlanner.cancel(scan);
+        }
+    }
+
+    void onStoreUnavailable(ShareResult.StoreUnavailable result) {
+        ShareEffect.Scan scan = inFlight.get(result.effectId());
+        if (scan != null) {
+            cancel(scan.id());
+            lanePlanner.pauseBelow(scan.partition(), result.localStartOffset());
         }
     }
 
@@ -386,15 +418,15 @@ final class ScanPlanner {
         if (scan == null) {
             return; // the scan of a deleted group with the same name
         } else if (!scan.offsets().isEmpty()) {
-            lanes.onScanned(scan, result);
+            lanePlanner.onScanned(scan, result);
             if (result.logStartOffset() > scan.offset()) {
-                lanes.dropBelow(scan.partition(), result.logStartOffset());
+                lanePlanner.dropBelow(scan.partition(), result.logStartOffset());
             }
             return;
         }
         boolean isRedrive = scan.redrivenTopicId() != 0;
         PartitionKey key = cursorKeyOf(scan);
-        boolean isCurrent = scanning.remove(key, scan.id());
+        boolean isCurrent = currentScanIds.remove(key, scan.id());
         StoredCursor cursor = state.cursors.get(key);
         // During the scan, the group may have been reset, a topic deleted, or the settings changed. The cursor has not
         // moved for this scan, so discarding the result loses nothing.
@@ -454,7 +486,7 @@ final class ScanPlanner {
     private void dropDeletedRecords(PartitionKey partition, long logStartOffset) {
         if (logStartOffset > logStarts.getOrDefault(partition, 0L)) {
             logStarts.put(partition, logStartOffset);
-            lanes.dropBelow(partition, logStartOffset);
+            lanePlanner.dropBelow(partition, logStartOffset);
             List<MessageRange> waiting = state.ranges.stream()
                     .filter(range -> range.status() == Status.AVAILABLE || range.status() == Status.DELAYED)
                     .filter(range -> range.location().payloadPartition().equals(partition))

@@ -11,19 +11,23 @@ import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.coordinator.format.StoredLaneChunk;
 import io.millrace.coordinator.format.StoredLanes;
+import io.millrace.coordinator.format.StoredShareGroup;
 import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.format.StoredShareMessages;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.lane.Lane;
 import io.millrace.coordinator.share.lane.OffsetRuns;
 import io.millrace.node.error.RequestError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.ImportStateResponse;
+import java.lang.ref.SoftReference;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BiPredicate;
@@ -51,8 +55,12 @@ public final class ShareBackups {
     private final ShareContext context;
     private final int brokerId;
 
-    /** By id, oldest first. */
-    private final Map<String, Snapshot> snapshots = new LinkedHashMap<>();
+    /**
+     * The snapshots by id, oldest first. They are not charged to the group's owner, because a backup must work while
+     * that owner's memory is full. The garbage collector drops them if the heap runs low, and the export then starts
+     * again.
+     */
+    private final Map<String, SoftReference<Snapshot>> snapshots = new LinkedHashMap<>();
 
     ShareBackups(ShareContext context, int brokerId) {
         this.context = context;
@@ -61,7 +69,7 @@ public final class ShareBackups {
 
     ShareReply export(ShareGroupState state, ShareCommand.Export request) {
         long after = request.getAfterSequence();
-        var page = SharePortableState.newBuilder().putAllSettings(state.header.getOverridesMap());
+        var page = newPage(state);
         if (!request.getSnapshotId().isEmpty()) {
             return exportSnapshot(state.name, request.getSnapshotId(), after, page);
         } else if (after == 0
@@ -69,9 +77,12 @@ public final class ShareBackups {
                 && (state.lanes.laneCount() > 0 || state.trackedCount() > MESSAGES_MAX)) {
             return exportSnapshot(state.name, takeSnapshot(state), 0, page.addAllCursors(state.cursors.values()));
         } else if (after == 0 && !request.getWithLanes()) {
-            return exportCopy(state); // A retry could move to a lane between two pages.
+            // A caller without support for lanes gets one page, because a retry could move to a lane between two pages.
+            return exportCopy(state);
         }
-        // Each unfinished message below the lanes is tracked, and stays so. The restored group scans the rest again.
+        // Either the group has no lanes and fits into one page, or the caller continues an export that has no snapshot.
+        // This page has no lanes, so each cursor is lowered to the first offset in its lanes, and the restored group
+        // scans from there again.
         state.cursors.forEach((key, cursor) ->
                 page.addCursors(cursor.toBuilder().setPosition(state.lanes.startOffset(key, cursor.getPosition()))));
         var exported = ShareReply.Exported.newBuilder().setPageEnd(after).setGroupEnd(state.lastSequence());
@@ -92,13 +103,14 @@ public final class ShareBackups {
         state.messages()
                 .skip(MESSAGES_MAX)
                 .forEach(it -> ends.merge(it.source(), it.location().payloadOffset(), Math::min));
-        // A dead letter that was redriven individually can be ahead of its cursor, where no scan would find it.
+        // The copy omits a message only if its scan finds that message again. A dead letter that was redriven
+        // individually can be beyond the position of its cursor. No scan would find it there, so it is kept.
         BiPredicate<PartitionKey, Long> isScannedAgain = (key, offset) -> offset >= ends.getOrDefault(key, 0L)
                 && offset
                         < state.cursors
                                 .getOrDefault(key, StoredCursor.getDefaultInstance())
                                 .getPosition();
-        var page = SharePortableState.newBuilder().putAllSettings(state.header.getOverridesMap());
+        var page = newPage(state);
         state.cursors.forEach((key, cursor) -> {
             List<Long> redriven = new ArrayList<>(cursor.getRedrivenOffsetsList());
             redriven.removeIf(offset -> isScannedAgain.test(key, offset));
@@ -112,6 +124,19 @@ public final class ShareBackups {
                 .build();
     }
 
+    private static SharePortableState.Builder newPage(ShareGroupState state) {
+        var page = SharePortableState.newBuilder().putAllSettings(state.header.getOverridesMap());
+        state.deadLetterAuthor().map(CommonMessages::encode).ifPresent(page::setDeadLetterAuthor);
+        return page;
+    }
+
+    /** Adds the saved overrides to a header, together with their author. */
+    static StoredShareGroup.Builder withSettings(StoredShareGroup.Builder header, SharePortableState backup) {
+        return ShareGroupState.withAuthor(
+                header.putAllOverrides(new TreeMap<>(backup.getSettingsMap())),
+                backup.hasDeadLetterAuthor() ? Optional.of(backup.getDeadLetterAuthor()) : Optional.empty());
+    }
+
     private String takeSnapshot(ShareGroupState state) {
         if (snapshots.size() >= SNAPSHOTS_MAX) {
             snapshots.remove(snapshots.keySet().iterator().next());
@@ -123,15 +148,21 @@ public final class ShareBackups {
             messages.add(copy);
         }
         var lanes = state.lanes.chunks().stream().map(Lane.Chunk::toStored).toList();
-        // The id must differ from those of earlier coordinators too.
+        // The broker id and the time keep a caller from continuing with a snapshot id of an earlier coordinator.
         String id = brokerId + "/" + context.nowMillis + "/" + ++context.lastEffectId;
-        snapshots.put(id, new Snapshot(state.name, context.nowMillis + SNAPSHOT_MILLIS, lanes, messages));
+        snapshots.put(
+                id,
+                new SoftReference<>(new Snapshot(state.name, context.nowMillis + SNAPSHOT_MILLIS, lanes, messages)));
         return id;
     }
 
-    /** Numbers the chunks first, and then the messages. A page has only one of the two kinds. */
+    /**
+     * Returns a page of a snapshot. Positions count the lane chunks first, and then the messages. A page has either
+     * chunks or messages.
+     */
     private ShareReply exportSnapshot(String group, String id, long after, SharePortableState.Builder page) {
-        Snapshot snapshot = snapshots.get(id);
+        SoftReference<Snapshot> reference = snapshots.get(id);
+        Snapshot snapshot = reference == null ? null : reference.get();
         if (snapshot == null || !snapshot.group().equals(group) || after < 0) {
             return rejected(new RequestError.InvalidRequest(
                     "snapshot_id",
@@ -162,10 +193,16 @@ public final class ShareBackups {
 
     /** Frees the snapshots of abandoned exports. */
     void expire() {
-        snapshots.values().removeIf(snapshot -> snapshot.untilMillis() <= context.nowMillis);
+        snapshots.values().removeIf(reference -> {
+            Snapshot snapshot = reference.get();
+            return snapshot == null || snapshot.untilMillis() <= context.nowMillis;
+        });
     }
 
-    /** Undoes a lease or a write in flight, because neither can end in another cluster. */
+    /**
+     * Returns the delivery state to export. A lease becomes available again, and a dead letter that is being written
+     * becomes failed again, because the other cluster cannot finish either of them.
+     */
     private static StoredDelivery.Builder portableDelivery(MessageRange message) {
         return switch (message.status()) {
             case LEASED -> message.next(Status.AVAILABLE).setCount(message.delivery.getCount() - 1);
@@ -213,11 +250,12 @@ public final class ShareBackups {
                     + limits.partitionsMax() + " partitions or " + limits.groupTrackedMax() + " unfinished messages"));
         }
         if (state.settings.kafkaDefaults() && consumed.isEmpty() && state.ranges.isEmpty()) {
-            state.write(state.header.toBuilder()
-                    .clearSettingsOnly()
-                    .clearLeftByDelete()
-                    .clearOverrides()
-                    .putAllOverrides(new TreeMap<>(backup.getSettingsMap())));
+            state.write(withSettings(
+                    state.header.toBuilder()
+                            .clearSettingsOnly()
+                            .clearLeftByDelete()
+                            .clearOverrides(),
+                    backup));
         }
         StoredShareMessages.Builder added = StoredShareMessages.newBuilder();
         long sequence = state.lastSequence();
@@ -237,7 +275,11 @@ public final class ShareBackups {
                 .build();
     }
 
-    /** Recognizes a repeated chunk by its first offset, which is constant until the group has a cursor to read it. */
+    /**
+     * Returns the chunks of a page that the group does not have yet. A page can be repeated, and an import assigns new
+     * ids, so a chunk is recognized by its first offset. That offset cannot have changed, because a lane is not read
+     * until its cursor is restored, and later pages for that topic are ignored.
+     */
     private static Collection<StoredLaneChunk> newChunks(
             ShareGroupState state, SharePortableState backup, Set<Long> consumed) {
         Map<MessageLocation, StoredLaneChunk> chunks = new LinkedHashMap<>();

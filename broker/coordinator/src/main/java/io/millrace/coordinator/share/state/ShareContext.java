@@ -24,6 +24,7 @@ final class ShareContext {
     final ShareLimits limits;
     final Capacity groups;
     final Capacity tracked;
+    final Capacity bytes;
     final Capacity members = new Capacity("share_members", MEMBERS_MAX);
     final Capacity partitions = new Capacity("share_partitions", PARTITIONS_MAX);
     final Capacity scans = new Capacity("share_scans", ScanPlanner.SCANS_MAX);
@@ -42,7 +43,10 @@ final class ShareContext {
 
     long lastWaitId;
 
-    /** Unless it accepts writes, no message changes its status, and no effect starts. */
+    /** How often a lane was compared with its target. Tests check that it grows with deliveries, not with lanes. */
+    long laneChecks;
+
+    /** The role of the cluster. In a read-only role, timers do not run, and no effect starts. */
     ClusterRole role = ClusterRole.INITIAL;
 
     Function<PartitionKey, OffsetGaps> gaps = partition -> OffsetGaps.NONE;
@@ -54,11 +58,13 @@ final class ShareContext {
         this.limits = limits;
         this.groups = new Capacity("share_groups", limits.groupsMax());
         this.tracked = new Capacity("share_tracked_messages", limits.trackedMax());
+        this.bytes = new Capacity("share_bytes", limits::bytesMax, 1);
     }
 
     /**
-     * Returns the caller's member as sessions, leases and receipts name it. Each principal has its own namespace, so
-     * it cannot name another principal's member. Member ids have no control characters.
+     * Returns the key under which sessions, leases and receipts store one of the caller's members. The key includes the
+     * principal, so a caller cannot act as another principal's member. The separator is safe, because member ids have
+     * no control characters.
      */
     String memberKey(String memberId) {
         return caller.principal().isEmpty() ? memberId : memberId + '\n' + caller.principal();

@@ -27,8 +27,10 @@ public sealed interface ShareEffect extends Effect {
     /**
      * Reads a partition, and results in {@link ShareResult.Scanned}.
      *
-     * @param redrivenTopicId if not 0, the partition holds dead letters, and the group's from this topic are wanted
-     * @param unattended whether no authorized request has asked for the messages, so only {@code ttl.ms} needs them
+     * @param redrivenTopicId 0 for a normal scan. For a redrive, the partition is in a dead-letter topic, and the scan
+     *     selects the dead letters of this group that came from the topic with this id.
+     * @param unattended whether the scan runs only to enforce {@code ttl.ms}. No request was authorized for it, so the
+     *     scanner must check that {@code runAs} may still read the topic.
      * @param sinceMillis the time for {@link #BY_DURATION}, since the epoch
      * @param offsets if not empty, the only offsets to read, in ascending order and starting with {@code offset}
      */
@@ -77,6 +79,8 @@ public sealed interface ShareEffect extends Effect {
      *
      * @param namedTopic the target for Kafka's format (KIP-1191), or empty for the source's own dead-letter topic
      * @param copiesRecords whether Kafka's format includes the keys and values
+     * @param author the identity whose rights a write to {@code namedTopic} needs; {@code runAs} pays for it
+     * @param isAuthorAssumed whether the user that named the topic is unknown, so that {@code author} is a substitute
      */
     record WriteDeadLetters(
             String group,
@@ -87,7 +91,9 @@ public sealed interface ShareEffect extends Effect {
             RunAs runAs,
             long sizeBytes,
             String namedTopic,
-            boolean copiesRecords)
+            boolean copiesRecords,
+            RunAs author,
+            boolean isAuthorAssumed)
             implements ShareEffect {
         /** Returns the name of the target, given that of the source. */
         public String target(String source) {

@@ -3,6 +3,7 @@ package io.millrace.coordinator.share.state;
 import static io.millrace.coordinator.share.state.ShareMessages.rejected;
 import static io.millrace.coordinator.share.state.ShareMessages.reply;
 
+import io.millrace.coordinator.format.Identity;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredCursor;
@@ -13,6 +14,7 @@ import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.StateBytes;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.GroupError;
 import io.millrace.node.error.RequestError;
@@ -49,7 +51,19 @@ final class ShareGroup {
     /** The time that a member gets to find a new coordinator, in addition to its heartbeat interval. */
     private static final long REJOIN_MILLIS = 10_000;
 
-    private record Session(String clientId, String host, String rack, List<Long> topicIds, long untilMillis) {}
+    private record Session(String clientId, String host, String rack, List<Long> topicIds, long untilMillis) {
+        private static final int FIXED_BYTES = 200;
+        private static final int TOPIC_BYTES = 32;
+
+        long bytes(String memberKey) {
+            return FIXED_BYTES
+                    + StateBytes.of(memberKey)
+                    + StateBytes.of(clientId)
+                    + StateBytes.of(host)
+                    + StateBytes.of(rack)
+                    + (long) TOPIC_BYTES * topicIds.size();
+        }
+    }
 
     private record JoinKey(String group, String memberId) {}
 
@@ -58,6 +72,7 @@ final class ShareGroup {
     private final ShareContext context;
     private final CircuitBreaker breaker;
     final LeaseManager leases;
+    private final LanePlanner lanePlanner;
     private final ScanPlanner scans;
     private final RetryLanes retries;
     final DeadLetterPlanner deadLetters;
@@ -70,12 +85,15 @@ final class ShareGroup {
     /** The members whose heartbeats wait for start offsets. */
     private final NavigableSet<String> joining = new TreeSet<>();
 
-    /** The scans that start again at the next check. The planner treats them as in flight until then. */
+    /**
+     * The effect ids of postponed scans. The planner treats them as in flight until the next periodic check cancels
+     * them, and then starts them again.
+     */
     private final List<Long> postponedScans = new ArrayList<>();
 
-    /** As of the latest check, for the metrics. */
+    /** The backlog at the latest periodic check. The metrics report it. */
     BacklogReport backlog = BacklogReport.EMPTY;
-    /** As of the latest check, for health. */
+    /** Whether the group's memory was full at the latest periodic check. The health report shows it. */
     boolean isFull;
 
     private long checkAtMillis;
@@ -87,9 +105,9 @@ final class ShareGroup {
         this.context = context;
         this.state = new ShareGroupState(name, context);
         this.breaker = new CircuitBreaker(state, context);
-        LanePlanner lanes = new LanePlanner(state, context);
-        this.leases = new LeaseManager(state, context, breaker, lanes);
-        this.scans = new ScanPlanner(state, context, lanes);
+        this.lanePlanner = new LanePlanner(state, context);
+        this.leases = new LeaseManager(state, context, breaker, lanePlanner);
+        this.scans = new ScanPlanner(state, context, lanePlanner);
         this.retries = new RetryLanes(state, context);
         this.deadLetters = new DeadLetterPlanner(state, context);
     }
@@ -105,6 +123,8 @@ final class ShareGroup {
     void onResult(ShareResult result) {
         if (result instanceof ShareResult.Scanned scanned) {
             scans.onScanned(scanned);
+        } else if (result instanceof ShareResult.StoreUnavailable outage) {
+            scans.onStoreUnavailable(outage);
         } else if (result instanceof ShareResult.Postponed postponed) {
             postponedScans.add(postponed.effectId());
             checkAtMillis = Math.min(checkAtMillis, context.nowMillis + POSTPONE_MILLIS);
@@ -124,11 +144,18 @@ final class ShareGroup {
 
     ShareReply leave(ShareCommand.Leave leave) {
         String memberId = context.memberKey(leave.getMemberId());
-        members.remove(memberId);
+        removeMember(memberId);
         if (!leave.getKeepsLeases()) {
             leases.leave(memberId);
         }
         return ShareMessages.DONE;
+    }
+
+    private void removeMember(String memberId) {
+        Session session = members.remove(memberId);
+        if (session != null) {
+            state.memory.add(GroupMemory.Part.MEMBERS, -session.bytes(memberId));
+        }
     }
 
     ShareReply resolveDeadLetters(ShareCommand.ResolveDeadLetters resolve, LongPredicate isDeleted) {
@@ -154,7 +181,8 @@ final class ShareGroup {
         if (!command.getKafka()) {
             useNativeDefaultsIfNew();
         }
-        // This comes first, because the cursors of earlier topics remain if a later topic is rejected.
+        // The consumer is recorded before the subscriptions. If one topic is rejected, the cursors of the earlier
+        // topics remain, and their scans must run as this consumer.
         recordConsumer(CommonMessages.decode(heartbeat.getRunAs()), !members.containsKey(memberId));
         List<Long> topicIds = new ArrayList<>();
         for (ShareCommand.SubscribedTopic topic : heartbeat.getTopicsList()) {
@@ -166,14 +194,22 @@ final class ShareGroup {
             topicIds.add(topic.getId());
         }
         long untilMillis = context.nowMillis + state.settings.sessionMillis();
-        members.put(
-                memberId,
-                new Session(heartbeat.getClientId(), heartbeat.getHost(), heartbeat.getRack(), topicIds, untilMillis));
+        Session session =
+                new Session(heartbeat.getClientId(), heartbeat.getHost(), heartbeat.getRack(), topicIds, untilMillis);
+        Session previous = members.get(memberId);
+        long growthBytes = session.bytes(memberId) - (previous == null ? 0 : previous.bytes(memberId));
+        Optional<ApiError> noMemory = state.memory.check(GroupMemory.Part.MEMBERS, growthBytes);
+        if (noMemory.isPresent()) {
+            return rejected(noMemory.get());
+        }
+        state.memory.add(GroupMemory.Part.MEMBERS, growthBytes);
+        members.put(memberId, session);
         if (!command.getKafka()) {
             topicIds.forEach(scans::decideStart);
         }
         if (state.settings.classifies()) {
-            // A consumer with long jobs rarely asks for messages. Its next request must find the urgent ones.
+            // Scans normally follow requests, but a consumer with long jobs rarely sends one. Heartbeats keep the scans
+            // running, so that its next request finds the urgent messages that have arrived meanwhile.
             topicIds.forEach(scans::keepScanning);
         }
         boolean ready = topicIds.stream().allMatch(scans::hasStartOffsets);
@@ -191,7 +227,11 @@ final class ShareGroup {
                 .build();
     }
 
-    /** Configs from a Kafka admin client must not cost a native group its backlog and its dead letters. */
+    /**
+     * Removes Kafka's defaults from a group that a native client is the first to use. The group has them if a Kafka
+     * admin client has configured it in advance. With them, it would skip the existing records and discard failed
+     * messages.
+     */
     private void useNativeDefaultsIfNew() {
         if (state.header.getSettingsOnly()) {
             StoredShareGroup.Builder header = state.header.toBuilder();
@@ -200,7 +240,11 @@ final class ShareGroup {
         }
     }
 
-    /** Only a new member changes the host, or the members of one principal would cause a write with each heartbeat. */
+    /**
+     * Stores the group's <i>consumer</i>, which is the identity with which its scans and dead-letter writes run. It is
+     * the principal of the latest heartbeat. For the same principal, only a joining member updates the host. Otherwise,
+     * members on different hosts would cause a write with each heartbeat.
+     */
     private void recordConsumer(RunAs runAs, boolean joins) {
         StoredShareGroup.Builder header = state.header.toBuilder()
                 .setConsumer(runAs.owner().principal())
@@ -212,7 +256,10 @@ final class ShareGroup {
         }
     }
 
-    /** A restored or upgraded group has cursors but no consumer. A principal that gives it work pays for that work. */
+    /**
+     * Records the caller as the consumer of a group that has cursors but no consumer, as after a restore or an upgrade.
+     * The scans and writes that the caller causes then count against its quotas.
+     */
     private void adoptIfWithoutConsumer() {
         if (!context.caller.exempt()
                 && !state.cursors.isEmpty()
@@ -225,9 +272,17 @@ final class ShareGroup {
         adoptIfWithoutConsumer();
         StoredShareGroup.Builder header = state.header.toBuilder();
         alter.getResetList().forEach(header::removeOverrides);
-        state.write(header.clearUnusedSinceMillis()
-                .clearLeftByDelete()
-                .putAllOverrides(new TreeMap<>(alter.getChangesMap())));
+        header.clearUnusedSinceMillis().clearLeftByDelete().putAllOverrides(new TreeMap<>(alter.getChangesMap()));
+        // Dead letters are written to a named topic with the rights of the user that chose it, the author. Only a
+        // change of where they go replaces the author. Otherwise, a super user that changes an unrelated setting would
+        // give its rights to another user's choice.
+        Identity caller = alter.hasRunAs() ? alter.getRunAs() : CommonMessages.encode(context.caller);
+        ShareGroupState.withAuthor(
+                header,
+                ShareSettings.directsDeadLetters(alter.getChangesMap())
+                        ? Optional.of(caller)
+                        : state.deadLetterAuthor().map(CommonMessages::encode));
+        state.write(header);
         if (state.settings.breakerPercent() == 0) {
             breaker.close();
         }
@@ -235,15 +290,24 @@ final class ShareGroup {
     }
 
     /**
-     * Resets a group without consumers. After a failover, a group looks empty until the next heartbeats arrive, so a
-     * reset has to wait for them.
+     * Returns an error unless the group certainly has no consumers. After a failover, a group looks empty until the next
+     * heartbeats arrive, so the caller has to wait for them.
      */
-    ShareReply reset(ShareCommand command, LongPredicate isDeleted) {
+    Optional<ApiError> checkNoConsumers() {
         if (consumerCount() > 0) {
-            return rejected(new GroupError.GroupNotEmpty(state.name, consumerCount()));
+            return Optional.of(new GroupError.GroupNotEmpty(state.name, consumerCount()));
         } else if (context.nowMillis < rejoinUntilMillis) {
-            return rejected(new RequestError.CoordinatorUnavailable(
+            return Optional.of(new RequestError.CoordinatorUnavailable(
                     "the share group's new coordinator is waiting for its members; retry in a few seconds"));
+        }
+        return Optional.empty();
+    }
+
+    /** Resets a group without consumers. */
+    ShareReply reset(ShareCommand command, LongPredicate isDeleted) {
+        Optional<ApiError> inUse = checkNoConsumers();
+        if (inUse.isPresent()) {
+            return rejected(inUse.get());
         } else if (state.header.getSettingsOnly() && !command.hasNonce()) {
             return rejected(new GroupError.UnknownGroup(state.name));
         }
@@ -278,10 +342,18 @@ final class ShareGroup {
             checkAtMillis = context.nowMillis + CHECK_INTERVAL_MILLIS;
             postponedScans.forEach(scans::cancel);
             postponedScans.clear();
+            if (isActive()) {
+                lanePlanner.checkAll();
+            }
             backlog = isActive() ? BacklogReport.of(state, context.nowMillis) : BacklogReport.EMPTY;
             isFull = isActive() && new MemoryBudget(state, context).isFull();
             state.checkInvariants();
-            members.values().removeIf(session -> session.untilMillis() <= context.nowMillis);
+            members.entrySet().stream()
+                    .filter(member -> member.getValue().untilMillis() <= context.nowMillis)
+                    .map(Map.Entry::getKey)
+                    .toList()
+                    .forEach(this::removeMember);
+            leases.forgetIdleConsumers();
         }
     }
 
@@ -305,7 +377,7 @@ final class ShareGroup {
         }
         deadLetters.startWrites();
         retries.moveIfNeeded();
-        // Before the scans, which depend on the capacity that this event has used or freed.
+        // The reservation is updated before scans start, because they depend on the memory that is left.
         state.reserved = new MemoryBudget(state, context).reservation();
         chargeOwner();
         scans.startScans();
@@ -330,7 +402,10 @@ final class ShareGroup {
                 && !retainsKafkaConfigs();
     }
 
-    /** Returns whether a later Kafka consumer may depend on the configs, for example to start at the earliest offset. */
+    /**
+     * Returns whether an unused group must be kept, because a Kafka client has set configs on it. A later Kafka
+     * consumer may depend on them, for example to start at the earliest offset.
+     */
     boolean retainsKafkaConfigs() {
         return state.settings.kafkaDefaults()
                 && !state.header.getLeftByDelete()
@@ -343,16 +418,33 @@ final class ShareGroup {
         charge(context.members, members.size());
         charge(context.partitions, state.cursors.size());
         charge(context.tracked, state.reserved);
+        state.chargeMemory();
         charge(context.scans, scans.inFlightCount());
     }
 
     void releaseCapacities() {
+        state.memory.release();
         charged.forEach((capacity, amount) -> capacity.add(state.owner(), -amount));
     }
 
     private void charge(Capacity capacity, int amount) {
         capacity.add(state.owner(), (long) amount - charged.getOrDefault(capacity, 0));
         charged.put(capacity, amount);
+    }
+
+    /** Returns the error if the owner has no memory for new values of settings. */
+    Optional<ApiError> checkSettings(Map<String, String> changes) {
+        Map<String, String> replaced = new HashMap<>(state.header.getOverridesMap());
+        replaced.keySet().retainAll(changes.keySet());
+        return state.memory.check(GroupMemory.Part.SETTINGS, bytesOf(changes) - bytesOf(replaced));
+    }
+
+    static long bytesOf(Map<String, String> settings) {
+        return (long) ShareGroupState.HEADER_BYTES_FACTOR
+                * StoredShareGroup.newBuilder()
+                        .putAllOverrides(settings)
+                        .build()
+                        .getSerializedSize();
     }
 
     /** Returns the number of consumers that are members or hold leases. */

@@ -1,6 +1,8 @@
 package io.millrace.coordinator.share.state;
 
+import io.millrace.coordinator.format.Identity;
 import io.millrace.coordinator.format.StoredCursor;
+import io.millrace.coordinator.format.StoredDeadLetterAuthor;
 import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.coordinator.format.StoredLanes;
@@ -16,8 +18,10 @@ import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.share.lane.Lane;
 import io.millrace.coordinator.share.lane.LaneTable;
 import io.millrace.node.capacity.Owner;
+import io.millrace.node.capacity.StateBytes;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.security.Principal;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -27,6 +31,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
@@ -37,9 +42,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The replicated state of one share group. Apart from {@link MessageIntake} and {@link RetryLanes}, only {@link #apply}
- * changes it, during replay and for new decisions alike. A checkpoint replaces all values, so it repairs the replay of
- * a truncated log.
+ * The replicated state of one share group. {@link #apply} changes it, both during replay and for new decisions. The
+ * exceptions are {@link MessageIntake} and {@link RetryLanes}, which change it directly and then {@link #log} an
+ * equivalent record.
+ *
+ * <p>A truncated log can start with records that refer to messages or chunks that were added before its start. The
+ * replay ignores those references. The state is complete in the end, because the log also has a checkpoint that repeats
+ * all values.
  */
 final class ShareGroupState {
     private static final StoredDelivery FINISHED =
@@ -49,7 +58,14 @@ final class ShareGroupState {
     private static final int RECEIPTS_MAX = 1_000;
     private static final int RECEIPT_OFFSETS_MAX = 20_000;
 
+    /** A receipt without its member id and offsets. */
+    private static final int RECEIPT_BYTES = 160;
+
+    /** The heap of the header for each byte of its encoding, with the settings that are parsed from it. */
+    static final int HEADER_BYTES_FACTOR = 4;
+
     final String name;
+    final GroupMemory memory;
 
     /**
      * How far the group has scanned each partition. Every message below a position is finished, tracked or in a lane.
@@ -59,7 +75,7 @@ final class ShareGroupState {
     final NavigableMap<PartitionKey, StoredCursor> cursors = new TreeMap<>();
 
     /**
-     * The unfinished messages by sequence, which is the order of delivery within a key. A new message has a higher
+     * The tracked messages by sequence, which is the order of delivery within a key. A new message has a higher
      * sequence than all others. Its status changes only as {@link #mayEnter} and {@link #mayFinish} allow.
      */
     final MessageMap ranges = new MessageMap();
@@ -72,7 +88,10 @@ final class ShareGroupState {
      */
     final ArrayDeque<StoredReceipt> receipts = new ArrayDeque<>();
 
-    /** Its write number never falls, and is at least that of every WRITING message. */
+    /**
+     * The values that belong to the whole group, such as its owner and its overrides of settings. Its write number
+     * never falls, and is at least that of every WRITING message.
+     */
     StoredShareGroup header = StoredShareGroup.getDefaultInstance();
 
     /** Always derived from the overrides in {@link #header}. */
@@ -91,6 +110,11 @@ final class ShareGroupState {
 
     /** The number of offsets in all {@link #receipts}. */
     private int receiptOffsets;
+
+    private long receiptBytes;
+
+    /** The sum of {@link MessageRange#textBytes} over all {@link #ranges}. */
+    private long textBytes;
     /** The number of messages in all {@link #ranges}. */
     private int trackedCount;
     /** Null during replay, and after a change that requires a new index. */
@@ -99,9 +123,14 @@ final class ShareGroupState {
     ShareGroupState(String name, ShareContext context) {
         this.name = name;
         this.context = context;
+        this.memory = new GroupMemory(this, context.bytes);
     }
 
-    /** Returns the index. Building it starts all leases again, so that their holders can outlast a failover. */
+    /**
+     * Returns the index, and builds it if necessary. Building it restarts the timers of all leases, so that their
+     * holders can outlast a failover. It is also built again after a change of settings, a reset or the deletion of a
+     * topic.
+     */
     MessageIndex index() {
         if (index == null) {
             index = new MessageIndex(settings);
@@ -152,6 +181,45 @@ final class ShareGroupState {
                 new Owner(header.getConsumer(), false), header.getConsumerHost(), header.getConsumerMechanism());
     }
 
+    /** Returns the user that last set dead.letter.topic or turned on copying, if the topic and the user are known. */
+    Optional<RunAs> deadLetterAuthor() {
+        StoredDeadLetterAuthor author = header.getDeadLetterAuthor();
+        boolean isCurrent = header.hasDeadLetterAuthor()
+                && author.getTopic().equals(settings.deadLetterTopic())
+                && author.getCopiesRecords() == settings.copiesDeadLetters();
+        return isCurrent
+                ? Optional.of(
+                        new RunAs(new Owner(author.getPrincipal(), false), author.getHost(), author.getMechanism()))
+                : Optional.empty();
+    }
+
+    /**
+     * Returns the identity that replaces an unknown {@link #deadLetterAuthor}: the group's creator, or else its latest
+     * consumer. A restored group can have neither, and then has only the rights of an anonymous client.
+     */
+    RunAs assumedAuthor() {
+        if (!header.getOwner().isEmpty() && !header.getOwner().equals(header.getConsumer())) {
+            return new RunAs(owner(), "", "");
+        }
+        return header.getConsumer().isEmpty()
+                ? new RunAs(new Owner(Principal.ANONYMOUS.toString(), false), "", "")
+                : consumer();
+    }
+
+    /** Replaces the author in a header whose overrides are complete. */
+    static StoredShareGroup.Builder withAuthor(StoredShareGroup.Builder header, Optional<Identity> author) {
+        ShareSettings settings = ShareSettings.of(header.getOverridesMap());
+        if (author.isEmpty() || settings.deadLetterTopic().isEmpty()) {
+            return header.clearDeadLetterAuthor();
+        }
+        return header.setDeadLetterAuthor(StoredDeadLetterAuthor.newBuilder()
+                .setPrincipal(author.get().getPrincipal())
+                .setHost(author.get().getHost())
+                .setMechanism(author.get().getMechanism())
+                .setTopic(settings.deadLetterTopic())
+                .setCopiesRecords(settings.copiesDeadLetters()));
+    }
+
     /** Returns the highest sequence in use, or 0. The sequences of finished messages above it are used again. */
     long lastSequence() {
         return ranges.isEmpty() ? 0 : ranges.last().sequence() + ranges.last().size() - 1;
@@ -190,7 +258,9 @@ final class ShareGroupState {
 
     /** Adds a range. In a replay, it can replace a message with the same sequence. */
     void add(MessageRange range) {
-        trackedCount += ranges.get(range.sequence()) == null ? range.size() : 0;
+        MessageRange replaced = ranges.get(range.sequence());
+        trackedCount += replaced == null ? range.size() : 0;
+        textBytes += range.textBytes() - (replaced == null ? 0 : replaced.textBytes());
         ranges.put(range.sequence(), range);
         if (index != null) {
             index.add(range, context.nowMillis);
@@ -200,11 +270,16 @@ final class ShareGroupState {
     private void remove(MessageRange range) {
         ranges.delete(range.sequence());
         trackedCount -= range.size();
+        textBytes -= range.textBytes();
     }
 
-    /** The new settings may need a range for each message. */
+    /**
+     * Drops the index, so that its next use builds it again. Each message gets a range of its own, because new settings
+     * such as key order or a time to live may require that.
+     */
     private void discardIndex() {
         index = null;
+        lanes.markAll();
         List.copyOf(ranges).forEach(range -> split(range, position -> true));
     }
 
@@ -252,15 +327,18 @@ final class ShareGroupState {
     void checkInvariants() {
         int[] byStatus = new int[Status.FINISHED_VALUE + 1];
         long nextSequence = 0;
+        long allTextBytes = 0;
         for (MessageRange range : ranges) {
             InvariantViolation.check(range.sequence() >= nextSequence, name, "ranges do not overlap");
             nextSequence = range.sequence() + range.size();
+            allTextBytes += range.textBytes();
             byStatus[Math.min(range.delivery.getStatusValue(), Status.FINISHED_VALUE)] += range.size();
         }
         FlowIndex flows = index().flows;
         int schedulable = flows.deliverableCount() + flows.isolatedCount();
         InvariantViolation.check(
                 IntStream.of(byStatus).sum() == trackedCount
+                        && allTextBytes == textBytes
                         && byStatus[Status.LEASED_VALUE] == index().leaseCount()
                         && byStatus[Status.DELAYED_VALUE] == index().delayedCount,
                 name,
@@ -290,8 +368,11 @@ final class ShareGroupState {
     }
 
     private void setDelivery(MessageRange range, StoredDelivery delivery) {
+        lanes.markLanesBehind(range.stored);
         if (delivery.getStatus() == Status.FINISHED) {
             remove(range);
+        } else {
+            textBytes += range.textBytes(delivery) - range.textBytes();
         }
         if (index != null) {
             index.transition(range, delivery, context.nowMillis);
@@ -316,6 +397,7 @@ final class ShareGroupState {
         // Delivery counts start again, so an old receipt would confirm the settlement of a new lease that has expired.
         receipts.clear();
         receiptOffsets = 0;
+        receiptBytes = 0;
     }
 
     private boolean removeMessages(Predicate<MessageRange> condition) {
@@ -327,8 +409,34 @@ final class ShareGroupState {
     private void applyReceipt(StoredReceipt receipt) {
         receipts.addLast(receipt);
         receiptOffsets += receipt.getOffsetsCount();
+        receiptBytes += bytesOf(receipt);
         while (receipts.size() > RECEIPTS_MAX || receiptOffsets > RECEIPT_OFFSETS_MAX) {
-            receiptOffsets -= receipts.removeFirst().getOffsetsCount();
+            dropOldestReceipt();
+        }
+    }
+
+    private void dropOldestReceipt() {
+        StoredReceipt oldest = receipts.removeFirst();
+        receiptOffsets -= oldest.getOffsetsCount();
+        receiptBytes -= bytesOf(oldest);
+    }
+
+    private static long bytesOf(StoredReceipt receipt) {
+        return RECEIPT_BYTES + StateBytes.of(receipt.getMemberId()) + 12L * receipt.getOffsetsCount();
+    }
+
+    /** Charges the stored state to the owner, after dropping the receipts for which it has no memory. */
+    void chargeMemory() {
+        memory.set(GroupMemory.Part.SETTINGS, (long) HEADER_BYTES_FACTOR * header.getSerializedSize());
+        memory.set(GroupMemory.Part.PARTITIONS, GroupMemory.PARTITION_BYTES * cursors.size());
+        memory.set(GroupMemory.Part.MESSAGES, GroupMemory.MESSAGE_BYTES * reserved + textBytes);
+        trimReceipts(receipts.isEmpty() ? 0 : memory.receiptBytesMax());
+        memory.set(GroupMemory.Part.RECEIPTS, receiptBytes);
+    }
+
+    void trimReceipts(long bytesMax) {
+        while (receiptBytes > bytesMax) {
+            dropOldestReceipt();
         }
     }
 
@@ -419,8 +527,8 @@ final class ShareGroupState {
     }
 
     /**
-     * Lists the legal transitions, which {@link LeaseManager} draws. The callers take their messages from the index, so
-     * only a bug can break these rules, whatever the log contains.
+     * Returns whether a transition is legal; see the diagram in {@link LeaseManager}. The callers take their messages
+     * from the index, so an illegal transition is always a bug, and cannot be caused by the contents of the log.
      */
     private boolean mayEnter(MessageRange message, Status next) {
         return switch (message.status()) {

@@ -1,15 +1,16 @@
 package io.millrace.coordinator.share.state;
 
 /**
- * The limits of one share coordinator. A tracked message takes about 200 bytes of heap.
+ * The limits of one share coordinator. {@link GroupMemory} has the sizes in bytes.
  *
  * @param membersMax per group
  * @param partitionsMax per group
  * @param groupTrackedMax the unfinished messages of a group at which it stops scanning
  * @param trackedMax the same for all groups together
- * @param groupTrackedMin the messages that a group may track even beyond {@code trackedMax}
+ * @param groupTrackedMin the messages that a group may track even beyond {@code trackedMax}, if the heap allows
  * @param readAhead the deliverable messages that a group tries to track
  * @param inFlightMax the leases and unwritten dead letters of a group at which it stops delivering
+ * @param bytesMax the heap of all groups together
  */
 public record ShareLimits(
         int groupsMax,
@@ -19,16 +20,17 @@ public record ShareLimits(
         int trackedMax,
         int groupTrackedMin,
         int readAhead,
-        int inFlightMax) {
-    public static final ShareLimits DEFAULT = withTrackedMax(200_000);
+        int inFlightMax,
+        long bytesMax) {
+    public static final ShareLimits DEFAULT = of(200_000, 1L << 30);
 
     /** The individually redriven dead letters that a group remembers. */
     public static final int SINGLE_REDRIVES_MAX = 1_000;
 
     /** Returns the limits of a coordinator that tracks this many messages. */
-    public static ShareLimits withTrackedMax(int messages) {
+    public static ShareLimits of(int messages, long bytesMax) {
         int readAhead = messages / 20;
         return new ShareLimits(
-                250, 1_000, 20_000, messages / 4 * 3, messages, Math.min(200, readAhead), readAhead, 20_000);
+                250, 1_000, 20_000, messages / 4 * 3, messages, Math.min(200, readAhead), readAhead, 20_000, bytesMax);
     }
 }

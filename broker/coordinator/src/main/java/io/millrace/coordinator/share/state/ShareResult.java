@@ -21,6 +21,13 @@ public sealed interface ShareResult extends Effect.Result {
     record Postponed(String group, long effectId) implements ShareResult {}
 
     /**
+     * The result of a rescan that has read nothing, because its first offset is in an object store that is down.
+     *
+     * @param localStartOffset the first offset that can be read without the store
+     */
+    record StoreUnavailable(String group, long effectId, long localStartOffset) implements ShareResult {}
+
+    /**
      * The result of writing dead letters.
      *
      * @param lost the messages whose records no longer exist

@@ -66,6 +66,7 @@ public record ShareSettings(
     public static final String FILTER = "filter";
     public static final String PRIORITY = "priority";
     public static final String FAIRNESS_KEY = "fairness.key";
+    public static final String NAMED_TOPIC = "dead.letter.topic";
 
     /** The override of a group that a Kafka client has created. */
     public static final Map<String, String> KAFKA = Map.of("defaults", "kafka");
@@ -103,7 +104,7 @@ public record ShareSettings(
             "true",
             "With false, dead letters are discarded, unless dead.letter.topic is set.");
     private static final Setting<String> DEAD_LETTER_TOPIC = define(
-            "dead.letter.topic",
+            NAMED_TOPIC,
             "errors.deadletterqueue.topic.name",
             TextType.of(SettingType.Kind.STRING, "a topic name that does not start with __", text -> Optional.of(text)
                     .filter(name ->
@@ -203,7 +204,8 @@ public record ShareSettings(
             null,
             wholeNumbers(0, 100),
             "0",
-            "The share of failures in the last 20 outcomes that pauses the group. 0 turns it off.");
+            "The share of failures in the last 20 outcomes that pauses the group. With fairness.key, the same share of"
+                    + " the active keys must be failing. 0 turns it off.");
     private static final Setting<Long> BREAKER_PAUSE = define(
             "circuit.breaker.pause.ms",
             null,
@@ -293,6 +295,11 @@ public record ShareSettings(
         } catch (ApiException e) {
             return Optional.of(e.error());
         }
+    }
+
+    /** Returns whether a change sets dead.letter.topic or turns on copying, which makes its caller their author. */
+    public static boolean directsDeadLetters(Map<String, String> changes) {
+        return changes.containsKey(NAMED_TOPIC) || "true".equals(changes.get(DEAD_LETTER_COPY.name()));
     }
 
     /** Returns whether the group has priorities or fairness keys. */

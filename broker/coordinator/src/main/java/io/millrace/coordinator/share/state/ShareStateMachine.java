@@ -5,6 +5,7 @@ import static io.millrace.coordinator.share.state.ShareMessages.reply;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.SharePortableState;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredLaneChunk;
@@ -72,7 +73,10 @@ public final class ShareStateMachine
         this.brokerId = brokerId;
     }
 
-    /** Throws for an invalid record, which then damages only its group. In the replay, it would stop all groups. */
+    /**
+     * Throws if a stored record is invalid. Call it before {@link #replay}, so that only the record's group is marked
+     * as damaged. An exception during the replay would stop all groups of the coordinator.
+     */
     public static void validate(StoredShareRecord record) {
         if (record.hasGroup()) {
             ShareSettings.of(record.getGroup().getOverridesMap());
@@ -108,9 +112,11 @@ public final class ShareStateMachine
         if (record.value().hasTombstone()) {
             groups.remove(record.key());
         } else {
-            groups.computeIfAbsent(record.key(), name -> new ShareGroup(name, context))
-                    .state
-                    .apply(record.value());
+            ShareGroupState state = groups.computeIfAbsent(record.key(), name -> new ShareGroup(name, context)).state;
+            state.apply(record.value());
+            // The log also contains receipts that the previous coordinator had dropped from memory. Nothing is charged
+            // during replay, so limit the receipts here.
+            state.trimReceipts(GroupMemory.receiptBytesMax(context.limits.bytesMax() / groups.size()));
         }
     }
 
@@ -123,7 +129,8 @@ public final class ShareStateMachine
 
     @Override
     public List<Capacity> capacities() {
-        return List.of(context.groups, context.members, context.partitions, context.tracked, context.scans);
+        return List.of(
+                context.groups, context.members, context.partitions, context.tracked, context.scans, context.bytes);
     }
 
     /** Returns the totals after the latest event. Thread-safe. */
@@ -164,8 +171,7 @@ public final class ShareStateMachine
                 decide(command, group -> group.resolveDeadLetters(command.getResolveDeadLetters(), isDeleted));
             case REDRIVE_ONE -> decide(command, group -> group.redriveOne(command.getRedriveOne(), isDeleted));
             case EXPORT_STATE -> decide(command, group -> backups.export(group.state, command.getExportState()));
-            case IMPORT_STATE ->
-                decide(command, group -> ShareBackups.restore(group.state, command.getImportState(), context.limits));
+            case IMPORT_STATE -> importState(command);
             case READ_COPY ->
                 groups.containsKey(command.getGroup())
                         ? decide(command, group -> ShareBackups.exportCopy(group.state))
@@ -197,7 +203,8 @@ public final class ShareStateMachine
 
     /** Replaces the group of a standby with the first page of its copy, in one write. */
     private ShareReply replace(ShareCommand command) {
-        // The trial comes first, because a refusal must not leave an empty group, which would skip its backlog.
+        // Restore into a temporary state first, to see whether the copy is accepted. If it were rejected after the old
+        // group is removed, an empty group would remain, and its consumers could skip the backlog.
         var trial = new ShareGroupState(command.getGroup(), new ShareContext(context.limits));
         ShareReply reply = ShareBackups.restore(trial, command.getWriteCopy(), context.limits);
         if (reply.hasRejected()) {
@@ -242,7 +249,26 @@ public final class ShareStateMachine
         ShareCommand.Alter alter = command.getAlter();
         return ShareSettings.validate(alter.getChangesMap(), alter.getResetList())
                 .map(ShareMessages::rejected)
-                .orElseGet(() -> decide(command, group -> group.alter(alter, brokerId)));
+                .orElseGet(() -> decide(command, group -> group.checkSettings(alter.getChangesMap())
+                        .map(ShareMessages::rejected)
+                        .orElseGet(() -> group.alter(alter, brokerId))));
+    }
+
+    /**
+     * Imports a page of a backup. The memory is checked before the group is created. A refusal would otherwise leave an
+     * empty group, and its consumers could skip the backlog.
+     */
+    private ShareReply importState(ShareCommand command) {
+        SharePortableState page = command.getImportState();
+        ShareGroup existing = groups.get(command.getGroup());
+        long bytes = GroupMemory.GROUP_BYTES
+                + GroupMemory.PARTITION_BYTES * page.getCursorsCount()
+                + GroupMemory.MESSAGE_BYTES * (page.getMessagesCount() + (long) page.getLanesCount())
+                + 4L * page.getSerializedSize();
+        return context.bytes
+                .check(existing == null ? context.caller : existing.state.owner(), bytes)
+                .map(ShareMessages::rejected)
+                .orElseGet(() -> decide(command, group -> ShareBackups.restore(group.state, page, context.limits)));
     }
 
     private ShareReply list(ShareCommand command) {
@@ -275,8 +301,11 @@ public final class ShareStateMachine
         if (context.groups.available(context.caller) <= 0) {
             evictSettings();
         }
-        Optional<ApiError> full = context.groups.check(
-                context.caller, 1, new GroupError.TooManyGroups(name, (int) context.groups.limit()));
+        long bytes =
+                GroupMemory.GROUP_BYTES + ShareGroup.bytesOf(command.getAlter().getChangesMap());
+        Optional<ApiError> full = context.groups
+                .check(context.caller, 1, new GroupError.TooManyGroups(name, (int) context.groups.limit()))
+                .or(() -> context.bytes.check(context.caller, bytes));
         if (full.isPresent()) {
             return rejected(full.get());
         }
@@ -286,9 +315,8 @@ public final class ShareStateMachine
     private ShareGroup add(ShareCommand command, boolean settingsOnly) {
         ShareGroup group = new ShareGroup(command.getGroup(), context);
         groups.put(command.getGroup(), group);
-        group.state.write(StoredShareGroup.newBuilder()
-                .putAllOverrides(command.getKafka() ? ShareSettings.KAFKA : Map.of())
-                .putAllOverrides(new TreeMap<>(command.getImportState().getSettingsMap()))
+        var header = StoredShareGroup.newBuilder().putAllOverrides(command.getKafka() ? ShareSettings.KAFKA : Map.of());
+        group.state.write(ShareBackups.withSettings(header, command.getImportState())
                 .setSettingsOnly(settingsOnly)
                 .setOwner(context.caller.principal())
                 .setOwnerExempt(context.caller.exempt())
@@ -296,7 +324,10 @@ public final class ShareStateMachine
         return group;
     }
 
-    /** Deletes the caller's oldest leftover configs, if that frees enough capacity for a new group. */
+    /**
+     * Makes space for a new group by deleting the caller's oldest group that holds only configs which need not be kept.
+     * It deletes nothing if the new group would still not fit.
+     */
     private void evictSettings() {
         groups.values().stream()
                 .filter(it -> it.state.header.getSettingsOnly() && !it.retainsKafkaConfigs())
@@ -313,7 +344,11 @@ public final class ShareStateMachine
         return fits;
     }
 
-    /** Keeps the writer together with its write number, so later dead letters are not taken for duplicates. */
+    /**
+     * Deletes a group for a Kafka client. As in Kafka, its configs remain. The header keeps its writer id, so it must
+     * keep its write number too. If the number started again, the dead-letter topic would discard later writes as
+     * duplicates.
+     */
     private ShareReply deleteExceptKafkaConfigs(ShareGroup group) {
         ShareReply reply = delete(group);
         StoredShareGroup header = group.state.header;
@@ -334,10 +369,8 @@ public final class ShareStateMachine
     }
 
     private ShareReply delete(ShareGroup group) {
-        if (!group.state.damaged && group.consumerCount() > 0) {
-            return rejected(new GroupError.GroupNotEmpty(group.state.name, group.consumerCount()));
-        }
-        return remove(group);
+        Optional<ApiError> inUse = group.state.damaged ? Optional.empty() : group.checkNoConsumers();
+        return inUse.map(ShareMessages::rejected).orElseGet(() -> remove(group));
     }
 
     private ShareReply remove(ShareGroup group) {
@@ -369,7 +402,9 @@ public final class ShareStateMachine
     public StateChange<KeyedRecord<StoredShareRecord>, ShareReply> effectEnded(Effect.Result ended, long nowMillis) {
         context.nowMillis = nowMillis + wallOffsetMillis;
         ShareResult result = (ShareResult) ended;
-        if (result instanceof ShareResult.Scanned || result instanceof ShareResult.Postponed) {
+        if (result instanceof ShareResult.Scanned
+                || result instanceof ShareResult.Postponed
+                || result instanceof ShareResult.StoreUnavailable) {
             context.scansInFlight--; // also for a group that was deleted during the scan
         }
         ShareGroup group = groups.get(result.group());
@@ -453,5 +488,10 @@ public final class ShareStateMachine
         }
         load = new Load((int) context.tracked.used(), lanes, leased, paused, backlogs, full);
         return context.takeChange();
+    }
+
+    /** Returns how often lanes were compared with their targets, for tests. */
+    long laneChecks() {
+        return context.laneChecks;
     }
 }

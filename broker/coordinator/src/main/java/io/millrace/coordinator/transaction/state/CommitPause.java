@@ -3,6 +3,7 @@ package io.millrace.coordinator.transaction.state;
 import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.StateChange;
+import io.millrace.protocol.v1.TransactionLinks;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -21,6 +22,8 @@ final class CommitPause {
     private final String incarnation;
     /** By the id of each pause. A backup and a standby can take checkpoints at the same time. */
     private final Map<String, Long> untilMillis = new TreeMap<>();
+
+    private final CommitLinks links = new CommitLinks();
 
     private long started;
     private long completed;
@@ -43,8 +46,16 @@ final class CommitPause {
                 : Optional.empty();
     }
 
-    void onCommitStarted() {
+    void onCommitStarted(Participants participants) {
         started++;
+        links.add(started, participants);
+    }
+
+    /** Returns the links of the commits since a version, or empty if they are unknown or it is another coordinator's. */
+    Optional<TransactionLinks> linksSince(String version) {
+        String prefix = incarnation + "/";
+        String commit = version.startsWith(prefix) ? version.substring(prefix.length()) : "";
+        return commit.matches("[0-9]{1,18}") ? links.after(Long.parseLong(commit)) : Optional.empty();
     }
 
     /** Returns the deferred responses once all commits have their markers. */

@@ -2,19 +2,22 @@ package io.millrace.coordinator.transaction.state;
 
 import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.runtime.Decision;
-import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
-import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 
-/** The requests that wait until the markers of a transaction are committed. Not thread-safe. */
+/**
+ * The requests that wait until the markers of a transaction are committed. The runtime limits their memory. Not
+ * thread-safe.
+ */
 final class DelayedRequests {
     static final long WAIT_MILLIS = 5_000;
-    private static final int WAITING_MAX = 50_000;
+
+    /** The approximate heap size of a waiter, without its command. */
+    static final long WAITER_BYTES = 384;
 
     /** What happens to a waiting request if the coordinator stops. A repeated end could hit the next transaction. */
     enum OnFailover {
@@ -31,39 +34,43 @@ final class DelayedRequests {
     record Waiter(long key, String id, long untilMillis, Supplier<TransactionReply> resume) {}
 
     private final NavigableMap<Long, Waiter> byKey = new TreeMap<>();
-    private final Map<String, ArrayDeque<Waiter>> byId = new HashMap<>();
+    private final Map<String, NavigableMap<Long, Waiter>> byId = new HashMap<>();
     private long lastKey;
 
-    /** Adds a request, and returns its deferral. Returns empty if too many requests wait. */
-    Optional<Decision.Deferral> add(
-            String id, OnFailover onFailover, long nowMillis, Supplier<TransactionReply> resume) {
+    /** Adds a request, and returns its deferral. */
+    Decision.Deferral add(String id, OnFailover onFailover, long nowMillis, Supplier<TransactionReply> resume) {
         dropExpired(nowMillis);
-        if (byKey.size() >= WAITING_MAX) {
-            return Optional.empty();
-        }
         Waiter waiter = new Waiter(++lastKey, id, nowMillis + WAIT_MILLIS, resume);
         byKey.put(waiter.key(), waiter);
-        byId.computeIfAbsent(id, key -> new ArrayDeque<>()).add(waiter);
-        return Optional.of(new Decision.Deferral(waiter.key(), WAIT_MILLIS, onFailover == OnFailover.REPEAT));
+        byId.computeIfAbsent(id, key -> new TreeMap<>()).put(waiter.key(), waiter);
+        return new Decision.Deferral(waiter.key(), WAIT_MILLIS, onFailover == OnFailover.REPEAT);
     }
 
     /** Removes and returns the requests that still wait for an id, oldest first. */
     List<Waiter> take(String id, long nowMillis) {
         dropExpired(nowMillis);
-        ArrayDeque<Waiter> waiters = byId.remove(id);
+        NavigableMap<Long, Waiter> waiters = byId.remove(id);
         if (waiters == null) {
             return List.of();
         }
-        waiters.forEach(waiter -> byKey.remove(waiter.key()));
-        return List.copyOf(waiters);
+        waiters.keySet().forEach(byKey::remove);
+        return List.copyOf(waiters.values());
+    }
+
+    /** Removes a request, if it still waits. */
+    void remove(long key) {
+        Waiter waiter = byKey.remove(key);
+        if (waiter != null) {
+            byId.computeIfPresent(waiter.id(), (id, waiters) -> {
+                waiters.remove(key);
+                return waiters.isEmpty() ? null : waiters;
+            });
+        }
     }
 
     private void dropExpired(long nowMillis) {
         while (!byKey.isEmpty() && byKey.firstEntry().getValue().untilMillis() <= nowMillis) {
-            byId.computeIfPresent(byKey.pollFirstEntry().getValue().id(), (id, waiters) -> {
-                waiters.removeFirst();
-                return waiters.isEmpty() ? null : waiters;
-            });
+            remove(byKey.firstKey());
         }
     }
 }

@@ -2,6 +2,7 @@ package io.millrace.coordinator.transaction.state;
 
 import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
 import io.millrace.coordinator.runtime.Effect;
+import io.millrace.node.capacity.Owner;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.TransactionMarker;
@@ -32,7 +33,12 @@ public sealed interface TransactionEffect extends Effect {
     }
 
     /** Commits or discards a group's pending offsets. */
-    record GroupMarker(String id, String group, TransactionMarker marker, String tenant) implements TransactionEffect {
+    record GroupMarker(String id, String group, TransactionMarker marker, Owner owner) implements TransactionEffect {
+        @Override
+        public String tenant() {
+            return owner.principal();
+        }
+
         public MarkerWritten result() {
             return new MarkerWritten(id, marker, Participants.ofGroup(group));
         }

@@ -72,6 +72,18 @@ public record TransactionMetadata(StoredTransactionalId stored, Participants par
         return isOpen() || isCompleting();
     }
 
+    /**
+     * Returns when the current or latest transaction began, on the wall clock, or 0 if there is none. The time of the
+     * last change replaces a missing start time. For a transaction without participants, that is when it ended.
+     */
+    long startTimeMillis() {
+        if (transaction().getStatus() == Status.EMPTY) {
+            return 0;
+        }
+        long startMillis = transaction().getStartedAtMillis();
+        return startMillis == 0 ? stored.getUsedAtMillis() : startMillis;
+    }
+
     /** Returns whether this is the identity that may write and end transactions. */
     boolean isCurrent(ProducerIdentity identity) {
         return producer().equals(identity) && identity.isUsable();
@@ -139,8 +151,12 @@ public record TransactionMetadata(StoredTransactionalId stored, Participants par
     /** Returns the state after all markers are committed. */
     TransactionMetadata completed() {
         ProducerIdentity writer = ProducerIdentity.of(stored.getLastEnded().getProducer());
+        if (!stored.hasLastEnded() || !isOwnedBy(writer)) {
+            return finished(Status.EMPTY);
+        }
         Status complete = isCommitting() ? Status.COMPLETE_COMMIT : Status.COMPLETE_ABORT;
-        return finished(stored.hasLastEnded() && isOwnedBy(writer) ? complete : Status.EMPTY);
+        return new TransactionMetadata(stored, Participants.NONE)
+                .with(transaction().toBuilder().setStatus(complete));
     }
 
     TransactionMetadata finished(Status status) {

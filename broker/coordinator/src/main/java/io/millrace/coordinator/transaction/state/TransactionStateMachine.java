@@ -71,6 +71,12 @@ public final class TransactionStateMachine
         implements CoordinatorStateMachine<TransactionCommand, KeyedRecord<StoredTransactionRecord>, TransactionReply> {
     static final int PAGE_SIZE = 200;
     private static final int EXPIRED_AT_ONCE_MAX = 1_000;
+
+    /** The most ids that one request evicts. Evicting this many short ids frees enough memory for one long id. */
+    private static final int EVICTED_AT_ONCE_MAX = 8;
+
+    /** A waiting request keeps its parsed command, which takes up to this multiple of its encoded size. */
+    private static final long PARSED_SIZE_FACTOR = 8;
     /** No id expires this soon after loading, so that the other brokers' clocks can overrule a wrong local one. */
     private static final long CLOCK_GRACE_MILLIS = 60_000;
 
@@ -156,7 +162,7 @@ public final class TransactionStateMachine
 
     @Override
     public List<Capacity> capacities() {
-        return List.of(capacities.ids, capacities.participants);
+        return List.of(capacities.ids, capacities.bytes);
     }
 
     @Override
@@ -173,7 +179,18 @@ public final class TransactionStateMachine
         spareId = command.hasSpareProducerId() ? OptionalLong.of(command.getSpareProducerId()) : OptionalLong.empty();
         deferral = Optional.empty();
         TransactionReply reply = dispatch(command);
-        return new Decision<>(takeChange(), reply, deferral);
+        return new Decision<>(
+                takeChange(),
+                reply,
+                deferral.map(it ->
+                        it.holding(DelayedRequests.WAITER_BYTES + PARSED_SIZE_FACTOR * command.getSerializedSize())));
+    }
+
+    @Override
+    public void waitEnded(Object waitKey) {
+        if (waitKey instanceof Long key) {
+            delayed.remove(key);
+        }
     }
 
     /** A demoted primary must be able to end its transactions. Partitions and groups refuse their writes. */
@@ -222,7 +239,8 @@ public final class TransactionStateMachine
                 yield confirmed("orphan-check", reply.build()); // a barrier needs a key, but changes no id
             }
             case PAUSE_COMMITS_MILLIS -> {
-                TransactionReply reply = pauseCommits(command.getPauseId(), command.getPauseCommitsMillis());
+                TransactionReply reply =
+                        pauseCommits(command.getPauseId(), command.getPauseCommitsMillis(), command.getLinksSince());
                 yield command.getPauseId().isEmpty() ? confirmed("commit-pause", reply) : reply;
             }
             case TYPE_NOT_SET -> rejected(CommonMessages.UNKNOWN_COMMAND);
@@ -255,13 +273,12 @@ public final class TransactionStateMachine
     // Producers.
 
     private TransactionReply create(String id, TransactionCommand.Init init) {
-        var limit = new TransactionError.TransactionLimitReached(
-                "transactional ids per coordinator", (int) capacities.ids.limit());
-        Optional<ApiError> full = capacities.ids.check(caller, 1, limit);
-        Optional<String> evicted = full.flatMap(error -> capacities.evictable(caller, wallMillis()));
         if (id.isEmpty()) {
             return rejected(new RequestError.InvalidRequest("transactional_id", "must not be empty"));
-        } else if (full.isPresent() && evicted.isEmpty()) {
+        }
+        evictFor(id);
+        Optional<ApiError> full = capacities.checkCreation(id, caller);
+        if (full.isPresent()) {
             // Clients retry the first error, and an idle id can be evicted within a minute.
             return rejected(
                     capacities.hasIdle(caller)
@@ -271,12 +288,22 @@ public final class TransactionStateMachine
         } else if (spareId.isEmpty()) {
             return PRODUCER_ID_NEEDED;
         }
-        evicted.ifPresent(this::forget);
         ProducerIdentity producer = new ProducerIdentity(spareId.getAsLong(), (short) 0);
         store(id, TransactionMetadata.initial(producer, init.getTimeoutMillis()).initialized(producer, init));
         return TransactionReply.newBuilder()
                 .setInitialized(producer.toMessage())
                 .build();
+    }
+
+    /** Evicts the caller's oldest idle ids while a new id does not fit, or while they take too much of its share. */
+    private void evictFor(String newId) {
+        for (int i = 0;
+                i < EVICTED_AT_ONCE_MAX
+                        && (capacities.hasTooManyIdle(caller)
+                                || capacities.checkCreation(newId, caller).isPresent());
+                i++) {
+            capacities.evictable(caller, wallMillis()).ifPresent(this::forget);
+        }
     }
 
     private TransactionReply init(String id, TransactionCommand.Init init, TransactionMetadata state) {
@@ -379,7 +406,7 @@ public final class TransactionStateMachine
         } else if (end.getCommit() && pause.isActive(nowMillis)) {
             TransactionReply retry = rejected(new TransactionError.ConcurrentTransactions(id));
             OnFailover onFailover = end.getBumpEpoch() ? OnFailover.REPEAT : OnFailover.OUTCOME_UNKNOWN;
-            deferral = delayed.add(CommitPause.WAITING_COMMITS, onFailover, nowMillis, () -> retry);
+            deferral = Optional.of(delayed.add(CommitPause.WAITING_COMMITS, onFailover, nowMillis, () -> retry));
             return retry;
         }
         var ended = TransactionReply.Ended.newBuilder();
@@ -397,7 +424,7 @@ public final class TransactionStateMachine
         }
         TransactionReply reply = TransactionReply.newBuilder().setEnded(ended).build();
         if (end.getAwaitMarkers() && unmarked.containsKey(id)) {
-            deferral = delayed.add(id, OnFailover.OUTCOME_UNKNOWN, nowMillis, () -> reply);
+            deferral = Optional.of(delayed.add(id, OnFailover.OUTCOME_UNKNOWN, nowMillis, () -> reply));
         }
         return reply;
     }
@@ -419,7 +446,7 @@ public final class TransactionStateMachine
         }
         TransactionReply reply = describe(id);
         if (unmarked.containsKey(id)) {
-            deferral = delayed.add(id, OnFailover.OUTCOME_UNKNOWN, nowMillis, () -> describe(id));
+            deferral = Optional.of(delayed.add(id, OnFailover.OUTCOME_UNKNOWN, nowMillis, () -> describe(id)));
         }
         return reply;
     }
@@ -462,12 +489,12 @@ public final class TransactionStateMachine
                 state.isCommitting(),
                 !state.participants().groups().isEmpty());
         if (marker.commit()) {
-            pause.onCommitStarted();
+            pause.onCommitStarted(state.participants());
         }
         String tenant = state.owner().principal();
         Participants all = state.participants();
         all.partitions().forEach(key -> effects.add(new TransactionEffect.PartitionMarker(id, key, marker, tenant)));
-        all.groups().forEach(group -> effects.add(new TransactionEffect.GroupMarker(id, group, marker, tenant)));
+        all.groups().forEach(group -> effects.add(new TransactionEffect.GroupMarker(id, group, marker, state.owner())));
         unmarked.put(id, new Unmarked(marker, new TreeSet<>(all.partitions()), new TreeSet<>(all.groups())));
     }
 
@@ -506,17 +533,19 @@ public final class TransactionStateMachine
         }
     }
 
-    private TransactionReply pauseCommits(String pauseId, int durationMillis) {
+    private TransactionReply pauseCommits(String pauseId, int durationMillis, String linksSince) {
         deferral = pause.set(pauseId, durationMillis, nowMillis);
         if (!pause.isActive(nowMillis)) {
             resumeWaiters(CommitPause.WAITING_COMMITS);
         }
-        return pause.version();
+        TransactionReply.Builder reply = pause.version().toBuilder();
+        pause.linksSince(linksSince).ifPresent(links -> reply.setLinks(links.toByteString()));
+        return reply.build();
     }
 
     /** Defers a request until the markers are committed, and returns its reply in case that takes too long. */
     private TransactionReply retryLater(String id, Supplier<TransactionReply> resume) {
-        deferral = delayed.add(id, OnFailover.REPEAT, nowMillis, resume);
+        deferral = Optional.of(delayed.add(id, OnFailover.REPEAT, nowMillis, resume));
         return rejected(new TransactionError.ConcurrentTransactions(id));
     }
 
@@ -553,6 +582,7 @@ public final class TransactionStateMachine
                 .setProducerEpoch(state.producer().epoch())
                 .setTimeoutMillis(state.stored().getTimeoutMillis())
                 .setOpenMillis(state.isInProgress() ? Math.max(0, wallMillis() - transaction.getStartedAtMillis()) : 0)
+                .setStartTimeMillis(state.startTimeMillis())
                 .setCoordinator(brokerId);
     }
 

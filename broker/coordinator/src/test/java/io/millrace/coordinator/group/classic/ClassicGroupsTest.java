@@ -12,6 +12,7 @@ import io.millrace.coordinator.classic.ClassicGroupMetadata.Phase;
 import io.millrace.coordinator.classic.ClassicMember;
 import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.coordinator.classic.ClassicReply;
+import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import java.util.HashMap;
 import java.util.List;
@@ -25,7 +26,10 @@ class ClassicGroupsTest implements ClassicOutput {
     private static final int SESSION_MILLIS = 10_000;
     private static final int REBALANCE_MILLIS = 3_000;
 
-    private final ClassicGroups groups = new ClassicGroups(3, DELAY_MILLIS, 2 * ClassicGroups.GROUP_METADATA_BYTES_MAX);
+    /** Enough for two full groups, each with its stored copy. */
+    private final Capacity capacity = new Capacity("group_bytes", 5L * ClassicGroups.GROUP_METADATA_BYTES_MAX);
+
+    private final ClassicGroups groups = new ClassicGroups(3, DELAY_MILLIS, capacity);
     private final Map<Long, ClassicReply> replies = new HashMap<>();
     private ClassicGroupMetadata stored = ClassicGroupMetadata.getDefaultInstance();
     private String group = "g";
@@ -106,15 +110,35 @@ class ClassicGroupsTest implements ClassicOutput {
     }
 
     @Test
-    void offeredIdsAreBoundedAndExpire() {
-        for (int i = 0; i <= ClassicGroups.OFFERED_IDS_MAX; i++) {
-            assertError(join("m" + i, IdSource.OFFERED, 0), ClassicError.MEMBER_ID_REQUIRED);
-        }
-        assertError(join("m0", IdSource.CLIENT, 0), ClassicError.UNKNOWN_MEMBER_ID);
-        join("m1", IdSource.CLIENT, 0);
-        assertThat(groups.memberCount(group)).isEqualTo(1);
+    void offeredIdsAreChargedUntilTheyAreUsedOrExpire() {
+        assertError(join("a", IdSource.OFFERED, 0), ClassicError.MEMBER_ID_REQUIRED);
+        assertThat(capacity.used()).isPositive();
+        assertThat(groups.nextDeadlineMillis()).hasValue(SESSION_MILLIS);
+
         advance(SESSION_MILLIS);
-        assertError(join("m2", IdSource.CLIENT, 0), ClassicError.UNKNOWN_MEMBER_ID);
+        assertThat(capacity.used()).isZero();
+        assertError(join("a", IdSource.CLIENT, 0), ClassicError.UNKNOWN_MEMBER_ID);
+
+        join("b", IdSource.OFFERED, 0);
+        join("b", IdSource.CLIENT, 0);
+        assertThat(groups.memberCount(group)).isEqualTo(1);
+        send(ClassicMessages.leave(List.of(ClassicMessages.identity("b", ""))));
+        assertThat(capacity.used()).isZero();
+    }
+
+    @Test
+    void storedMetadataOfARemovedMemberStaysChargedUntilItIsReplaced() {
+        join("large", IdSource.GENERATED, 100_000);
+        join("small", IdSource.GENERATED, 0);
+        join("slow", IdSource.GENERATED, 0);
+        advance(DELAY_MILLIS);
+        join("small", IdSource.GENERATED, 1); // starts a rebalance
+
+        send(ClassicMessages.leave(List.of(ClassicMessages.identity("large", ""))));
+        assertThat(capacity.used()).isGreaterThan(stored.getSerializedSize()).isGreaterThan(100_000);
+
+        join("slow", IdSource.GENERATED, 0);
+        assertThat(capacity.used()).isLessThan(10_000);
     }
 
     @Test
@@ -126,7 +150,7 @@ class ClassicGroupsTest implements ClassicOutput {
         group = "second";
         join("a", IdSource.GENERATED, bytes);
         group = "last";
-        assertThat(sizeProblem("a", bytes)).contains("classic_group_bytes");
+        assertThat(sizeProblem("a", bytes)).contains("group_bytes");
 
         advance(DELAY_MILLIS);
         advance(SESSION_MILLIS);

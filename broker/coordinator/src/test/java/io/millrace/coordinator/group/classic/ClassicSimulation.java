@@ -9,6 +9,7 @@ import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.classic.ClassicGroupMetadata.Phase;
 import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.coordinator.classic.ClassicReply;
+import io.millrace.node.capacity.Capacity;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -59,7 +60,7 @@ final class ClassicSimulation implements ClassicOutput {
     private long lastId;
     private boolean faults = true;
 
-    private ClassicGroups coordinator = new ClassicGroups(100, 200, Long.MAX_VALUE);
+    private ClassicGroups coordinator = new ClassicGroups(100, 200, new Capacity("bytes", Long.MAX_VALUE));
     private ClassicGroupMetadata written = ClassicGroupMetadata.getDefaultInstance();
     private ClassicGroupMetadata committed = written;
     private final ArrayDeque<Uncommitted> writeQueue = new ArrayDeque<>();
@@ -266,7 +267,7 @@ final class ClassicSimulation implements ClassicOutput {
         unanswered.clear();
         undecided.clear();
         written = committed;
-        coordinator = new ClassicGroups(100, 200, Long.MAX_VALUE);
+        coordinator = new ClassicGroups(100, 200, new Capacity("bytes", Long.MAX_VALUE));
         coordinator.load(GROUP, committed, nowMillis);
     }
 

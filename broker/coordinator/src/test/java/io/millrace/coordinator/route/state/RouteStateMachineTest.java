@@ -14,6 +14,7 @@ import io.millrace.coordinator.runtime.InvariantViolation;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.Roles;
 import io.millrace.coordinator.runtime.StateChange;
+import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.DeliveryError;
 import io.millrace.node.security.RunAs;
@@ -195,6 +196,27 @@ class RouteStateMachineTest {
         assertThatThrownBy(() -> endStep("a", again))
                 .isInstanceOf(InvariantViolation.class)
                 .hasMessageContainingAll("'a'", "selected twice");
+    }
+
+    @Test
+    void routeWritesOnePartitionAtATimeWhileThePoolIsFull() {
+        Capacity pool = new Capacity("pool", 1 << 20);
+        machine.capacities().forEach(capacity -> capacity.join(pool));
+        var steps = machine.handle(creation("a", route(1, 2, RunAs.NONE), 2), 0)
+                .change()
+                .effects();
+        pool.add(Owner.NONE, pool.limit());
+        assertThat(error(create("b", 3, 4))).contains("pool");
+
+        StepResult scan = new StepResult.Scanned(List.of(1L), Map.of(), 5, 5, 1, RouteCounts.NONE);
+        assertThat(steps.stream()
+                        .map(step -> machine.effectEnded(new RouteEffect.StepEnded((RouteEffect.Step) step, scan), 0)
+                                .records()
+                                .size())
+                        .toList())
+                .containsExactly(1, 0);
+        machine.handle(deletion("a", "1>2"), 0);
+        assertThat(pool.used()).isEqualTo(pool.limit());
     }
 
     @Test

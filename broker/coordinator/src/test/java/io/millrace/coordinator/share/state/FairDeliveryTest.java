@@ -12,6 +12,8 @@ import io.millrace.coordinator.format.StoredShareRecord;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.Owner;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.FairnessKeyBacklog;
@@ -40,15 +42,24 @@ class FairDeliveryTest {
 
     private record Job(int level, String tenant, long key) {}
 
-    private final List<List<Job>> partitions = List.of(new ArrayList<>(), new ArrayList<>());
+    private final List<List<Job>> partitions = new ArrayList<>(List.of(new ArrayList<>(), new ArrayList<>()));
     private final List<KeyedRecord<StoredShareRecord>> log = new ArrayList<>();
     private final List<ShareEffect.Scan> scans = new ArrayList<>();
     private final Set<MessageLocation> acknowledged = new HashSet<>();
-    private ShareLimits limits = new ShareLimits(100, 10, 10, 15_000, 20_000, 20, 1_000, 2_000);
+    private ShareLimits limits = new ShareLimits(100, 10, 10, 15_000, 20_000, 20, 1_000, 2_000, 1L << 30);
     private ShareStateMachine machine = new ShareStateMachine(limits, 1);
     private long now = 1_000;
     private long logStart;
     private boolean rescansHang;
+
+    /** A rescan that starts below this offset does not end. */
+    private long localStart;
+
+    /** Whether such a rescan ends with a failure instead. */
+    private boolean storeFails;
+
+    private int rescans;
+    private int rescannedRecords;
     private int wakeUps;
 
     @Test
@@ -117,6 +128,21 @@ class FairDeliveryTest {
         assertThat(consume(50, 100)).hasSizeLessThan(5_000).allMatch(job -> job.level() == 9);
         now += 2_000;
         assertThat(consume(1, 100)).hasSize(100);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"ordering=key", "priority.strict=true"})
+    void lanesDrainWhileThePoolIsFull(String setting) {
+        Capacity pool = new Capacity("pool", limits.bytesMax());
+        machine.capacities().forEach(capacity -> capacity.join(pool));
+        produce(0, 8_000, i -> new Job(i % 3, "t" + i % 7, 1 + i % 50));
+        join(setting);
+        consume(2, 10);
+        assertThat(machine.load().lanes()).isPositive();
+
+        pool.add(Owner.NONE, pool.limit());
+        produce(1, 1_000, i -> new Job(i % 3, "t" + i % 7, 100 + i % 50));
+        drain();
     }
 
     @Test
@@ -256,6 +282,178 @@ class FairDeliveryTest {
         produce(0, 100, i -> new Job(0, "", 0));
 
         assertThat(count(consume(20, 100), Job::level).get(0)).isEqualTo(100);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {10, 100})
+    void workForEachJobDoesNotGrowWithTheLanes(int tenants) {
+        int jobs = 10_000;
+        spread(10, jobs, tenants);
+        join();
+        assertThat(machine.load().lanes()).isGreaterThan(9 * tenants);
+        long checksBefore = machine.laneChecks();
+
+        assertThat(consume(jobs / 20, 10)).hasSize(jobs / 2);
+
+        assertThat(machine.laneChecks() - checksBefore).isLessThan(5L * jobs / 2);
+        assertThat(rescannedRecords).as("about one for each delivery").isLessThan(jobs / 2 + limits.readAhead());
+        assertThat(rescannedRecords / rescans).as("records in a rescan").isGreaterThan(25);
+        drain();
+    }
+
+    @Test
+    void flowsTakeTheirTurnsInTheSamePartitionsAndReachAll() {
+        joinWithTenTenantsInHundredPartitions();
+
+        assertThat(consume(100, 100)).hasSize(10_000);
+
+        assertThat(rescannedRecords / rescans).as("records in a rescan").isGreaterThan(50);
+        drain();
+    }
+
+    @Test
+    void consumerOfOnePartitionGetsAllItsJobsWhileTheReadAheadIsElsewhere() {
+        joinWithTenTenantsInHundredPartitions();
+
+        List<Job> jobs = new ArrayList<>();
+        for (int i = 0; i < 100; i++) {
+            jobs.addAll(settle(acquire(20, 77), Action.ACKNOWLEDGE));
+        }
+
+        assertThat(jobs).hasSize(200);
+    }
+
+    /** Each tenant's jobs are consecutive, so the order of the log would serve one tenant after another. */
+    @ParameterizedTest
+    @ValueSource(ints = {2, 10})
+    @Tag("slow")
+    void tenantsWithJobsInEveryPartitionGetEqualShares(int jobsEach) {
+        limits = new ShareLimits(100, 10, 100, 15_000, 20_000, 20, 1_000, 2_000, 1L << 30);
+        spread(100, 0, 1);
+        for (int partition = 0; partition < 100; partition++) {
+            produce(partition, 100 * jobsEach, i -> new Job(0, "t" + i / jobsEach, 0));
+        }
+        join();
+
+        Map<String, Long> counts = count(consume(50, 100), Job::tenant);
+
+        assertThat(counts.values()).hasSize(100).allMatch(n -> Math.abs(n - 50) <= 10);
+        assertThat(describe().getMemoryFull()).isFalse();
+        failOver();
+        acquire(0);
+        drain();
+    }
+
+    @Test
+    void flowWhoseReadAheadIsUnreachableIsServedFromItsOtherPartitions() {
+        spread(10, 20_000, 500);
+        join();
+        now += 1_000;
+
+        int delivered = 0;
+        for (int i = 0; i < 200; i++) {
+            delivered += settle(acquire(20, 9), Action.ACKNOWLEDGE).size();
+        }
+
+        assertThat(delivered).isEqualTo(2_000);
+    }
+
+    /** With a tenth of the real limits, 10 partitions correspond to 100. */
+    @ParameterizedTest
+    @ValueSource(ints = {200, 2_000, 10_000})
+    void urgentJobIsFoundWhenTenantsFillTheMemory(int tenants) {
+        spread(10, 40_000, tenants);
+        join();
+
+        for (int i = 0; i < 30; i++) {
+            produce(i % 10, 1, n -> new Job(9, "t0", 0));
+            assertThat(consume(1, 200)).hasSize(200).extracting(Job::level).contains(9);
+        }
+    }
+
+    @Test
+    void lanesOnTheLocalDiskAreReadWhileTheObjectStoreIsDown() {
+        produce(0, 10_000, i -> new Job(0, "t" + i % 10, 0));
+        join();
+        localStart = 10_000;
+        produce(0, 2_000, i -> new Job(0, "new", 0));
+        produce(0, 2_000, i -> new Job(9, "urgent", 0));
+
+        List<Job> jobs = new ArrayList<>();
+        for (int i = 0; i < 20; i++) {
+            jobs.addAll(consume(5, 500));
+            now += 1_000;
+        }
+
+        assertThat(count(jobs, Job::tenant)).containsEntry("new", 2_000L).containsEntry("urgent", 2_000L);
+        localStart = 0;
+        acquire(0);
+        drain();
+    }
+
+    /** The tracked jobs are still in a cache, so the tiered lanes become low one after another. */
+    @Test
+    void failedRescansDoNotHoldUpTheLanesOnTheLocalDisk() {
+        produce(0, 10_000, i -> new Job(0, "t" + i % 100, 0));
+        join();
+        localStart = 10_000;
+        storeFails = true;
+        for (int i = 0; i < 20; i++) {
+            consume(1, 1);
+            now += 1_000;
+        }
+
+        produce(0, 500, i -> new Job(0, "new", 0));
+        List<Job> jobs = new ArrayList<>();
+        for (int i = 0; i < 50; i++) {
+            jobs.addAll(consume(5, 100));
+            now += 1_000;
+        }
+
+        assertThat(count(jobs, Job::tenant)).containsEntry("new", 500L);
+        localStart = 0;
+        now += 5_000;
+        acquire(0);
+        drain();
+    }
+
+    @Test
+    void tieredTenantsTakeNoTurnsWhileTheObjectStoreIsDown() {
+        produce(0, 1_000, i -> new Job(i % 2, "t" + i % 100, 0));
+        join();
+        failNextRead(1_000);
+        failNextRead(0); // A timeout does not say where the local disk begins.
+
+        produce(0, 50, i -> new Job(0, "new", 0));
+
+        assertThat(consume(50, 1)).hasSize(50).allMatch(job -> job.tenant().equals("new"));
+        assertThat(drain()).as("the store is back").hasSize(1_000);
+    }
+
+    private void failNextRead(long localStartOffset) {
+        MessageLocation at = acquire(1).get(0).location();
+        var failure = ShareCommands.leaseAction(at.partition(), List.of(at.offset()), Action.UNREADABLE);
+        send(ShareCommands.settle("g", "a", failure.setLocalStartOffset(localStartOffset)));
+    }
+
+    /** Gives each tenant the same number of jobs in each partition. */
+    private void joinWithTenTenantsInHundredPartitions() {
+        limits = new ShareLimits(100, 10, 100, 15_000, 20_000, 20, 1_000, 2_000, 1L << 30);
+        spread(100, 0, 1);
+        for (int partition = 0; partition < 100; partition++) {
+            produce(partition, 200, i -> new Job(0, "t" + i % 10, 0));
+        }
+        join();
+    }
+
+    private void spread(int partitionCount, int jobs, int tenants) {
+        while (partitions.size() < partitionCount) {
+            partitions.add(new ArrayList<>());
+        }
+        for (int partition = 0; partition < partitionCount; partition++) {
+            int first = partition * jobs / partitionCount;
+            produce(partition, jobs / partitionCount, i -> new Job(0, "t" + (first + i) % tenants, 0));
+        }
     }
 
     private int releaseAll() {
@@ -448,6 +646,97 @@ class FairDeliveryTest {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(ints = {2, 10})
+    void oneFailingTenantDoesNotPauseTheOthers(int tenants) {
+        produce(0, 100 * tenants, i -> new Job(0, "t" + i % tenants, 0));
+        join("circuit.breaker.failure.percent=50");
+        for (int request = 0; request < 20 && acknowledged.size() < 100 * (tenants - 1); request++) {
+            Map<Boolean, List<Lease>> byFailure = acquire(200).stream()
+                    .collect(Collectors.partitioningBy(
+                            it -> jobAt(it.location()).tenant().equals("t0")));
+            settle(byFailure.getOrDefault(true, List.of()), Action.RELEASE);
+            assertThat(describe().getPaused()).isFalse();
+            settle(byFailure.getOrDefault(false, List.of()), Action.ACKNOWLEDGE);
+        }
+        assertThat(acknowledged).hasSize(100 * (tenants - 1));
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 10, 100})
+    void outagePausesTheGroupWithAnyNumberOfTenants(int tenants) {
+        produce(0, 1_000, i -> new Job(0, "t" + i % tenants, 0));
+        join("circuit.breaker.failure.percent=50");
+        consume(5, 100);
+        for (int i = 0; i < CircuitBreaker.WINDOW / 2; i++) {
+            assertThat(settle(acquire(1), Action.RELEASE)).hasSize(1);
+        }
+        assertThat(describe().getPaused()).isTrue();
+    }
+
+    @Test
+    void outageWhoseJobsFailAfterATimeoutPausesTheGroup() {
+        produce(0, 1_000, i -> new Job(0, "t" + i % 100, 0));
+        join("circuit.breaker.failure.percent=50", "lease.ms=600000");
+        List<Lease> prefetched = acquire(50);
+
+        for (Lease lease : prefetched.subList(0, CircuitBreaker.WINDOW)) {
+            now += 5_000;
+            settle(List.of(lease), Action.RELEASE);
+        }
+
+        assertThat(describe().getPaused()).isTrue();
+    }
+
+    @Test
+    void failingTenantDoesNotPauseAnotherWhoseJobsAreSlow() {
+        produce(0, 100, i -> new Job(0, i % 2 == 0 ? "failing" : "healthy", 0));
+        join("circuit.breaker.failure.percent=50");
+
+        for (int i = 0; i < 2 * CircuitBreaker.WINDOW; i++) {
+            List<Lease> leases = acquire(1);
+            now += 15_000;
+            boolean fails = jobAt(leases.get(0).location()).tenant().equals("failing");
+            settle(leases, fails ? Action.RELEASE : Action.ACKNOWLEDGE);
+            assertThat(describe().getPaused()).isFalse();
+        }
+    }
+
+    @Test
+    void urgentFailingTenantDoesNotPauseTheGroupAgainAfterAnotherTenantsProbe() {
+        produce(0, 100, i -> new Job(9, "failing", 0));
+        join("circuit.breaker.failure.percent=50", "priority.strict=true");
+        settle(acquire(20), Action.RELEASE);
+        produce(0, 10, i -> new Job(0, "healthy", 0));
+        now += 30_000;
+        assertThat(consume(1, 20)).extracting(Job::tenant).containsExactly("healthy");
+
+        assertThat(settle(acquire(20), Action.RELEASE)).allMatch(job -> job.level() == 9);
+
+        assertThat(describe().getPaused()).isFalse();
+    }
+
+    @Test
+    void probesDoNotStayWithAFailingTenant() {
+        produce(0, 1, i -> new Job(0, "idle", 0));
+        join("circuit.breaker.failure.percent=50");
+        consume(1, 1);
+        now += 10_000;
+        produce(0, 100, i -> new Job(9, "failing", 0));
+        settle(acquire(20), Action.RELEASE);
+        assertThat(describe().getPaused()).as("the only active tenant fails").isTrue();
+
+        produce(0, 10, i -> new Job(0, i % 2 == 0 ? "broken" : "working", 0));
+        produce(0, 10, i -> new Job(0, "gone", 0));
+        List<Job> probes = new ArrayList<>();
+        for (Action outcome : List.of(Action.RELEASE, Action.ACKNOWLEDGE)) {
+            now += 30_000;
+            probes.addAll(settle(acquire(20), outcome));
+        }
+        assertThat(probes).extracting(Job::tenant).containsExactly("gone", "working");
+        assertThat(describe().getPaused()).isFalse();
+    }
+
     private void produce(int partition, int count, IntFunction<Job> job) {
         for (int i = 0; i < count; i++) {
             partitions.get(partition).add(job.apply(i));
@@ -470,7 +759,8 @@ class FairDeliveryTest {
     }
 
     private void heartbeat() {
-        send(ShareCommands.heartbeat("g", "a", List.of(ShareCommands.subscribedTopic("t", TOPIC, 2)), RunAs.NONE));
+        send(ShareCommands.heartbeat(
+                "g", "a", List.of(ShareCommands.subscribedTopic("t", TOPIC, partitions.size())), RunAs.NONE));
     }
 
     private void load() {
@@ -580,12 +870,16 @@ class FairDeliveryTest {
         for (int count = 0; ; count++) {
             assertThat(count).as("scans without a pause").isLessThan(10_000);
             var next = scans.stream()
-                    .filter(it -> it.offsets().isEmpty() ? it.offset() < endOf(it) : !rescansHang)
+                    .filter(it -> it.offsets().isEmpty()
+                            ? it.offset() < endOf(it)
+                            : !rescansHang && (storeFails || it.offset() >= localStart))
                     .findFirst();
             if (next.isEmpty()) {
                 return;
             }
             scans.remove(next.get());
+            rescans += next.get().offsets().isEmpty() ? 0 : 1;
+            rescannedRecords += next.get().offsets().size();
             collect(machine.effectEnded(read(next.get()), now));
         }
     }
@@ -593,6 +887,9 @@ class FairDeliveryTest {
     private ShareResult read(ShareEffect.Scan scan) {
         if (scan.offset() < 0) {
             return new ShareResult.Scanned(scan.group(), scan.id(), List.of(), 0, 0);
+        }
+        if (!scan.offsets().isEmpty() && scan.offset() < localStart) {
+            return new ShareResult.StoreUnavailable(scan.group(), scan.id(), localStart);
         }
         List<Long> offsets = scan.offsets().isEmpty()
                 ? LongStream.range(scan.offset(), endOf(scan))

@@ -8,9 +8,15 @@ import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredLanes;
+import io.millrace.coordinator.format.StoredShareGroup;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.lane.OffsetRuns;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.security.Principal;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -118,11 +124,29 @@ class ShareBackupsTest {
         restore(first.getState().toBuilder().clearCursors());
         var early = SharePortableState.newBuilder()
                 .addCursors(StoredCursor.newBuilder().setTopicId(5).setPosition(90_004));
-        var small = new ShareLimits(1, 1, 1, 100, 100, 1, 1, 1);
+        var small = new ShareLimits(1, 1, 1, 100, 100, 1, 1, 1, 1L << 30);
 
         assertThat(ShareBackups.restore(target, early.build(), context.limits)).matches(ShareReply::hasRejected);
         assertThat(ShareBackups.restore(target, next(first).getExported().getState(), small))
                 .matches(ShareReply::hasRejected);
+    }
+
+    @Test
+    void authorOfTheDeadLetterTopicIsCopiedUntilAnEarlierReleaseChangesTheTopic() {
+        RunAs eve = new RunAs(new Owner("User:eve", false), "10.0.0.1", "password");
+        var named = source.header.toBuilder().putOverrides("dead.letter.topic", "letters");
+        source.write(ShareGroupState.withAuthor(named, Optional.of(CommonMessages.encode(eve))));
+
+        for (var page : List.of(start(), ShareBackups.exportCopy(source).getExported())) {
+            target.write(ShareBackups.withSettings(StoredShareGroup.newBuilder(), page.getState()));
+            assertThat(target.deadLetterAuthor()).contains(eve);
+        }
+
+        target.write(target.header.toBuilder().putOverrides("dead.letter.topic", "other"));
+        assertThat(target.deadLetterAuthor()).isEmpty();
+        assertThat(target.assumedAuthor().principal()).isEqualTo(Principal.ANONYMOUS);
+        target.write(target.header.toBuilder().setConsumer("User:admin").setOwner("User:eve"));
+        assertThat(target.assumedAuthor().principal()).isEqualTo(eve.principal());
     }
 
     private ShareReply.Exported start() {

@@ -24,6 +24,7 @@ import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.Roles;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.coordinator.share.ShareCoordinator;
+import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.GroupError;
@@ -35,6 +36,7 @@ import io.millrace.protocol.v1.ShareGroupPartition;
 import io.millrace.protocol.v1.ShareGroupSummary;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -679,6 +681,15 @@ class ShareStateMachineTest {
     }
 
     @Test
+    void deletionAfterAFailoverWaitsForTheMembers() {
+        join(Map.of());
+        failOver();
+        assertThat(send(ShareCommands.delete("g"))).matches(ShareReply::hasRejected);
+        advance(15_000);
+        assertThat(send(ShareCommands.delete("g"))).matches(ShareReply::hasDone);
+    }
+
+    @Test
     void resetWaitsForLeasesAndDiscardsCountsReceiptsAndScans() {
         produce(0, 2);
         join(Map.of("max.retries", "1"));
@@ -861,6 +872,127 @@ class ShareStateMachineTest {
 
     private ShareReply configureForKafka(String group) {
         return send(ShareCommands.alter(group, Map.of("lease.ms", "100")).setKafka(true));
+    }
+
+    @Test
+    void existingGroupDeliversAndSettlesWhileThePoolIsFull() {
+        Capacity pool = joinPool(1 << 20);
+        join(Map.of());
+        send(ShareCommands.leave("g", "a"));
+        pool.add(Owner.NONE, pool.limit());
+        long before = pool.used();
+        produce(0, 500);
+
+        assertThat(send(ShareCommands.alter("new", Map.of()))).matches(ShareReply::hasRejected);
+        // The topic has got further partitions, for which there is no memory.
+        var topics = List.of(ShareCommands.subscribedTopic("t", 5, 100));
+        assertThat(send(ShareCommands.heartbeat("g", "a", topics, RunAs.NONE))).matches(ShareReply::hasJoined);
+        int settled = 0;
+        for (List<Long> leased = acquire("a", 500); !leased.isEmpty(); leased = acquire("a", 500)) {
+            assertThat(pool.used() - before).isLessThan(GroupMemory.GROUP_BYTES / 2);
+            leased.forEach(offset ->
+                    assertThat(settle("a", Action.ACKNOWLEDGE, offset)).isTrue());
+            settled += leased.size();
+        }
+        assertThat(settled).isEqualTo(500);
+    }
+
+    @Test
+    void readAheadLeavesAQuarterOfThePoolFree() {
+        Capacity pool = joinPool(1 << 20);
+        join(Map.of("ordering", "key"));
+        for (int key = 1; key <= 20_000; key++) {
+            produce(key, 1);
+        }
+        acquire("a", 1);
+        assertThat(pool.used())
+                .isBetween(GroupMemory.GROUP_BYTES + 200 * GroupMemory.MESSAGE_BYTES, pool.limit() / 4 * 3);
+    }
+
+    @Test
+    void membersWaitsAndSettingsStayWithinTheOwnersShareAndAreReleased() {
+        Capacity pool = joinPool(1 << 20);
+        Owner eve = new Owner("User:eve", false);
+        caller = eve;
+        join(Map.of());
+        var topics = Collections.nCopies(1_000, ShareCommands.subscribedTopic("t", 5, 1));
+        for (int i = 0; i < 100; i++) {
+            send(ShareCommands.heartbeat("g", "m" + i, topics, RunAs.NONE));
+            var wait = ShareCommands.acquire("g", "m" + i, 5, 1, 0);
+            for (long topicId = 100; topicId < 300; topicId++) {
+                wait.getAcquireBuilder().addTopicIds(topicId);
+            }
+            send(wait);
+        }
+        assertThat(pool.heldBy(eve)).isBetween(pool.limit() / 3, pool.limit() / 2);
+        assertThat(describe("g").getMembersCount()).isLessThan(20);
+        pool.add(eve, pool.available(eve));
+        long full = pool.heldBy(eve);
+        assertThat(send(ShareCommands.alter("g", Map.of("filter", "true" + " && true".repeat(200)))))
+                .matches(ShareReply::hasRejected);
+
+        caller = new Owner("User:bob", false);
+        assertThat(send(ShareCommands.alter("other", Map.of()))).matches(ShareReply::hasDescribed);
+        assertThat(send(ShareCommands.delete("other"))).matches(ShareReply::hasDone);
+        assertThat(pool.heldBy(caller)).isZero();
+        advance(3_600_000);
+        assertThat(pool.heldBy(eve)).isLessThan(full - pool.limit() / 4);
+    }
+
+    @Test
+    void receiptsAreChargedAndShrinkWithTheFreeMemory() {
+        Capacity pool = joinPool(64 << 20);
+        join(Map.of());
+        long idle = pool.used();
+        produce(0, 500);
+        acquire("a", 500).forEach(offset -> settle("a", Action.ACKNOWLEDGE, offset));
+        assertThat(pool.used() - idle).isGreaterThan(50_000);
+
+        pool.add(Owner.NONE, pool.limit());
+        advance(10_000);
+        assertThat(pool.used() - pool.limit() - idle).isLessThan(4_000);
+        assertThat(settle("a", Action.ACKNOWLEDGE, 499)).isTrue();
+    }
+
+    @Test
+    void coordinatorWithLessMemoryLoadsOnlyTheLatestReceipts() {
+        join(Map.of());
+        produce(0, 500);
+        acquire("a", 500).forEach(offset -> settle("a", Action.ACKNOWLEDGE, offset));
+        machine = new ShareStateMachine(ShareLimits.of(200_000, 1 << 20), 1);
+        log.forEach(machine::replay);
+        machine.start(now, now);
+
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isFalse();
+        assertThat(settle("a", Action.ACKNOWLEDGE, 499)).isTrue();
+    }
+
+    @Test
+    void longReasonIsCutOnlyWhileThePoolIsFull() {
+        Capacity pool = joinPool(1 << 20);
+        join(Map.of());
+        produce(0, 2);
+        for (long offset : acquire("a", 2)) {
+            var reject = ShareCommands.leaseAction(PARTITION, List.of(offset), Action.REJECT);
+            send(ShareCommands.settle("g", "a", reject.setReason("x".repeat(256))));
+            pool.add(Owner.NONE, pool.limit());
+        }
+        assertThat(deadLetters).extracting(letter -> letter.reason().length()).containsExactly(256, 32);
+    }
+
+    @Test
+    void importThatDoesNotFitCreatesNoGroup() {
+        joinPool(1 << 20);
+        produce(0, 5_000);
+        restore(5_000, topic);
+        assertThat(groupNames()).isEmpty();
+    }
+
+    /** Makes the coordinator take its heap from a pool of this size. */
+    private Capacity joinPool(long bytes) {
+        Capacity pool = new Capacity("pool", bytes);
+        machine.capacities().forEach(capacity -> capacity.join(pool));
+        return pool;
     }
 
     private void joinWithKafka(String group) {

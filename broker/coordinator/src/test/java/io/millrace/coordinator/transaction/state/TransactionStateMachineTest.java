@@ -276,6 +276,38 @@ class TransactionStateMachineTest {
         assertThat(machine.handle(addCommand(ID, epoch(0), A), now).records()).isEmpty();
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void completedTransactionKeepsItsStartTimeUntilTheNextInit(boolean commit) {
+        advance(1_000);
+        open();
+        advance(40);
+        end(0, commit);
+        writeMarkers();
+        assertThat(describe().getOverview().getStartTimeMillis()).isEqualTo(1_000);
+
+        failOver(2_000);
+        assertThat(describe().getOverview().getStartTimeMillis()).isEqualTo(1_000);
+        assertThat(describe().getOverview().getOpenMillis()).isZero();
+
+        init();
+        assertThat(describe().getOverview().getStartTimeMillis()).isZero();
+    }
+
+    @Test
+    void transactionWithoutParticipantsStartsWhenItEnds() {
+        advance(1_000);
+        open();
+        end(0, true);
+        writeMarkers();
+        advance(500);
+        end(1, false);
+        advance(40);
+
+        assertThat(state()).isEqualTo(TransactionState.TRANSACTION_STATE_COMPLETE_ABORT);
+        assertThat(describe().getOverview().getStartTimeMillis()).isEqualTo(1_500);
+    }
+
     @Test
     void commitIsCompleteWhenEveryParticipantHasItsMarker() {
         open();
@@ -303,7 +335,7 @@ class TransactionStateMachineTest {
         assertThat(markers)
                 .containsExactly(
                         new PartitionMarker(ID, new PartitionKey(5, 0), marker, ""),
-                        new GroupMarker(ID, "g", marker, ""));
+                        new GroupMarker(ID, "g", marker, Owner.NONE));
         report(markers.remove(0));
         advance(TIMEOUT / 4);
         assertThat(state()).isEqualTo(TransactionState.TRANSACTION_STATE_PREPARE_COMMIT);
@@ -773,17 +805,30 @@ class TransactionStateMachineTest {
     }
 
     @Test
-    void oldestOfFiftyThousandIdleIdsIsEvicted() {
+    void oldestIdleIdIsEvictedAtTheLimit() {
         TransactionTable ids = new TransactionTable();
         var full = new TransactionStateMachine(
-                ids, TransactionStateMachine.Limits.withIdExpiration(Integer.MAX_VALUE), 3, 0, 0);
-        for (int i = 0; i <= 50_000; i++) {
-            assertThat(full.handle(initCommand("id" + i, TIMEOUT, Optional.empty(), i), 2L * i)
+                ids, new TransactionStateMachine.Limits(500, 10, 10, Integer.MAX_VALUE), 3, 0, 0);
+        for (int i = 0; i <= 500; i++) {
+            assertThat(full.handle(initCommand("id" + i, TIMEOUT, Optional.empty(), i), 200L * i)
                             .reply())
                     .matches(TransactionReply::hasInitialized);
         }
 
-        assertThat(ids.all()).hasSize(50_000).doesNotContainKey("id0");
+        assertThat(ids.all()).hasSize(500).doesNotContainKey("id0");
+    }
+
+    @Test
+    void requestIsForgottenWhenTheRuntimeEndsItsWait() {
+        open();
+        pause(1_000);
+        end(0, true);
+        Object commit = waitKey();
+
+        machine.waitEnded(commit);
+        pause(0);
+
+        assertThat(completed).doesNotContainKey(commit);
     }
 
     @Test

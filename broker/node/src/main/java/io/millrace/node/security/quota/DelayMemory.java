@@ -3,6 +3,7 @@ package io.millrace.node.security.quota;
 import io.millrace.protocol.security.Principal;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 
 /**
@@ -13,14 +14,15 @@ import java.util.function.LongSupplier;
 final class DelayMemory {
     private final LongSupplier bytesMax;
     private final Map<Principal, Long> bytesByPrincipal = new HashMap<>();
-    private long bytes;
+    /** Changed only under the lock. Each write reads it, while it holds the lock of another limit. */
+    private final AtomicLong bytes = new AtomicLong();
 
     DelayMemory(LongSupplier bytesMax) {
         this.bytesMax = bytesMax;
     }
 
     synchronized boolean tryReserve(Principal principal, long size, long heldByQueue) {
-        long free = bytesMax.getAsLong() - bytes - size;
+        long free = bytesMax.getAsLong() - bytes() - size;
         long held = bytesByPrincipal.getOrDefault(principal, 0L);
         boolean exceedsShare = (heldByQueue > 0 && heldByQueue + size > free / 2) || (held > 0 && held + size > free);
         if (size > 0 && (free < 0 || exceedsShare)) {
@@ -35,12 +37,12 @@ final class DelayMemory {
     }
 
     private void add(Principal principal, long size) {
-        bytes += size;
+        bytes.addAndGet(size);
         bytesByPrincipal.merge(principal, size, Long::sum);
         bytesByPrincipal.remove(principal, 0L);
     }
 
-    synchronized long bytes() {
-        return bytes;
+    long bytes() {
+        return bytes.get();
     }
 }

@@ -1,10 +1,12 @@
 package io.millrace.node.security.quota;
 
+import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiException;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.QuotaEntity;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -30,12 +32,13 @@ public final class Quotas {
     private final RateQuota requestTime;
     private final RateQuota mutations;
     private final ConnectionQuota connections;
+    private final StorageQuota storage;
 
     /**
      * Creates the quotas.
      *
      * @param configured supplies the current quotas; read for each request
-     * @param isSuperUser selects the principals that are exempt from the default connection limit
+     * @param isSuperUser selects the principals that are exempt from the default connection and storage limits
      * @param delayedBytesMax supplies the limit on the memory of all waiting requests
      */
     public Quotas(
@@ -56,6 +59,12 @@ public final class Quotas {
         this.mutations = new RateQuota(
                 RateLimit.CONTROLLER_MUTATION_RATE, configured, memory, scheduler, metrics.mutationDelayed());
         this.connections = new ConnectionQuota(this::connectionsOf, scheduler, metrics.connectionRejected());
+        this.storage = new StorageQuota(configured, isSuperUser);
+    }
+
+    /** Charges a pool for the throttles of the client ids that clients invent. */
+    public void chargeClientIdsTo(Capacity pool) {
+        List.of(produce, fetch, requestTime, mutations).forEach(rate -> rate.clientIds.join(pool));
     }
 
     /** Returns whether no quota is configured. */
@@ -126,6 +135,10 @@ public final class Quotas {
 
     public ConnectionQuota connections() {
         return connections;
+    }
+
+    public StorageQuota storage() {
+        return storage;
     }
 
     public Owner owner(Principal principal) {

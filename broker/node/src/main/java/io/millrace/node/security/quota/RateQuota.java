@@ -1,6 +1,8 @@
 package io.millrace.node.security.quota;
 
 import io.millrace.common.dispatch.Tenant;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.RequestError;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
@@ -11,7 +13,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +30,9 @@ public final class RateQuota {
     /** The limit on the throttles that exist because of a quota for the default client id. */
     static final int CLIENT_IDS_MAX = 20_000;
 
+    /** The approximate heap size of a throttle with its client id and its timer. */
+    private static final int THROTTLE_BYTES = 1 << 10;
+
     static final long IDLE_CHECK_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final RateLimit kind;
@@ -37,8 +41,7 @@ public final class RateQuota {
     private final QuotaScheduler scheduler;
     private final LongConsumer onDelay;
     private final ConcurrentMap<QuotaEntity, Throttle> throttles = new ConcurrentHashMap<>();
-    private final ConcurrentMap<Principal, Integer> clientIdsByCreator = new ConcurrentHashMap<>();
-    private final AtomicInteger clientIds = new AtomicInteger();
+    final Capacity clientIds = new Capacity("quota_client_ids", () -> CLIENT_IDS_MAX, THROTTLE_BYTES);
     private volatile boolean stopped;
 
     RateQuota(
@@ -75,9 +78,7 @@ public final class RateQuota {
         QuotaEntity rule = kind.ruleFor(client, quotas);
         QuotaEntity bucket = rule == null ? QuotaEntity.of(principal) : client.sharingUnder(rule);
         boolean counted = rule != null && rule.clientId().equals(QuotaEntity.DEFAULT_CLIENT_ID);
-        if (counted
-                && !throttles.containsKey(bucket)
-                && clientIdsByCreator.getOrDefault(principal, 0) >= CLIENT_IDS_MAX - clientIds.get()) {
+        if (counted && !throttles.containsKey(bucket) && clientIds.available(Owner.of(principal, false)) == 0) {
             return of(new QuotaEntity(client.principal(), QuotaEntity.DEFAULT_CLIENT_ID), principal, false);
         }
         return rule == null && !throttles.containsKey(bucket) ? null : of(bucket, principal, counted);
@@ -132,7 +133,7 @@ public final class RateQuota {
     private Throttle create(QuotaEntity bucket, long limit, Principal creator, boolean counted) {
         if (counted) {
             countClientIds(creator, 1);
-        } else if (throttles.size() - clientIds.get() >= PRINCIPALS_MAX) {
+        } else if (throttles.size() - clientIds.used() >= PRINCIPALS_MAX) {
             throw new RequestError.Overloaded(PRINCIPALS_MAX + " principals with a quota are active on this broker", 0)
                     .asException();
         }
@@ -143,9 +144,7 @@ public final class RateQuota {
     }
 
     private void countClientIds(Principal creator, int change) {
-        clientIds.addAndGet(change);
-        clientIdsByCreator.merge(creator, change, Integer::sum);
-        clientIdsByCreator.remove(creator, 0);
+        clientIds.add(Owner.of(creator, false), change);
     }
 
     private void scheduleIdleCheck(QuotaEntity bucket, Throttle throttle, Runnable onRemoved) {

@@ -66,6 +66,11 @@ final class AliasingSerializer<T extends Message> implements ProtobufSerializer<
         }
     }
 
+    /** Returns whether a service's requests are parsed with the limits of {@link RequestParser}. */
+    static boolean parses(String service) {
+        return SERIALIZERS.containsKey(service);
+    }
+
     private static void install(Field serializer) {
         Class<?> type = (Class<?>) ((ParameterizedType) serializer.getGenericType()).getActualTypeArguments()[0];
         try {

@@ -14,6 +14,7 @@ import io.millrace.broker.listener.grpc.transport.GrpcTransport;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.ClientProtocol;
 import io.millrace.common.dispatch.ClientDispatchers;
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.config.LiveSettings;
 import io.millrace.node.error.RequestError;
@@ -47,6 +48,7 @@ import io.millrace.protocol.v1.TransactionService;
 import io.millrace.protocol.v1.TransactionServicePowerApiHandlerFactory;
 import io.millrace.requests.Apis;
 import io.millrace.requests.consume.ConsumeApi;
+import io.millrace.requests.memory.RequestBudget;
 import io.millrace.requests.request.AccessControl;
 import io.millrace.requests.request.RequestContext;
 import io.millrace.requests.share.ReceiveApi;
@@ -78,13 +80,16 @@ public final class GrpcServer implements ClientProtocol {
             "Consume",
             "Receive");
 
-    /** The heap per open call. An idle stream needs about 18 KiB, so all calls use under a third of the heap. */
+    /**
+     * The broker allows one call for this much heap. That limits the number of calls even if each takes little memory.
+     */
     private static final int HEAP_BYTES_PER_CALL = 64 << 10;
 
     private record Service(
             ServiceDescription description, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {}
 
     private final CallMemoryRegistry accounts;
+    private final CallCharges charges;
     private final ClusterIdFilter clusterIdFilter;
     private final AccessControl access;
     private final MessageGrpcService messages;
@@ -98,13 +103,15 @@ public final class GrpcServer implements ClientProtocol {
      *
      * @param ready whether the broker is ready to serve clients
      */
-    public GrpcServer(ActorSystem<?> system, LiveSettings live, Apis apis, BooleanSupplier ready) {
+    public GrpcServer(
+            ActorSystem<?> system, LiveSettings live, Apis apis, RequestBudget requests, BooleanSupplier ready) {
 
         var errors = GrpcErrors.handler(apis.errors());
         this.accounts = new CallMemoryRegistry(apis.responseMemory());
+        this.charges = new CallCharges(requests, apis.responseMemory().connectionState());
         this.clusterIdFilter = new ClusterIdFilter(apis.clusterId());
         this.messages = new MessageGrpcService(
-                apis, accounts, live.get().clientListener().inFlightRequestsMax());
+                apis, accounts, requests, live.get().clientListener().inFlightRequestsMax());
         this.receive = apis.queues().streams();
         this.access = apis.access();
         this.consume = apis.consume();
@@ -203,7 +210,7 @@ public final class GrpcServer implements ClientProtocol {
                 () -> new Service(
                         SecurityService.description,
                         SecurityServicePowerApiHandlerFactory.create(
-                                new SecurityGrpcService(apis.security()), errors, system)));
+                                new SecurityGrpcService(apis.security(), apis.usage()), errors, system)));
         return services;
     }
 
@@ -240,7 +247,7 @@ public final class GrpcServer implements ClientProtocol {
     private static GrpcTransport.Options transportOptions(ActorSystem<?> system, LiveSettings live, Apis apis) {
         return new GrpcTransport.Options(
                 live.get().requestBytesMax(),
-                (int) Math.min(Integer.MAX_VALUE, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_CALL),
+                (int) Math.min(Integer.MAX_VALUE, HeapBudget.heapBytes() / HEAP_BYTES_PER_CALL),
                 apis.authenticator(),
                 thrown -> GrpcErrors.trailersOf(thrown, apis.errors()),
                 apis.responseMemory()::isScarce,
@@ -261,12 +268,14 @@ public final class GrpcServer implements ClientProtocol {
         return GrpcMethod.of(method, carriesRecords, (request, caller, memory, callEnded) -> {
             HttpRequest identified =
                     CallContexts.attach(request, withClientId(request, withRoleVersion(request, caller)), callEnded);
-            if (!carriesRecords) {
-                return handler.apply(identified);
-            }
-            FileResponses files = new FileResponses();
-            return handler.apply(accounts.open(identified, caller, memory, files, callEnded))
-                    .thenApply(response -> response.addAttribute(FileResponses.KEY, files));
+            return charges.track(method, request, access.owner(caller), callEnded, () -> {
+                if (!carriesRecords) {
+                    return handler.apply(identified);
+                }
+                FileResponses files = new FileResponses();
+                return handler.apply(accounts.open(identified, caller, memory, files, callEnded))
+                        .thenApply(response -> response.addAttribute(FileResponses.KEY, files));
+            });
         });
     }
 

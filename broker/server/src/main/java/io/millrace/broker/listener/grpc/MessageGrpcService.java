@@ -8,6 +8,7 @@ import akka.stream.SharedKillSwitch;
 import akka.stream.javadsl.Source;
 import io.millrace.broker.listener.grpc.transport.FileResponses;
 import io.millrace.node.error.ClusterError;
+import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamRequest;
@@ -27,23 +28,35 @@ import io.millrace.requests.Apis;
 import io.millrace.requests.fetch.FetchApi;
 import io.millrace.requests.fetch.ReadContext;
 import io.millrace.requests.memory.OutboundResponse;
+import io.millrace.requests.memory.RequestBudget;
 import io.millrace.requests.memory.ResponseBacklog;
 import io.millrace.requests.produce.ProduceApi;
 import io.millrace.requests.produce.ProducerIdApi;
 import io.millrace.requests.produce.WriteContext;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@link ProduceApi} and {@link FetchApi}. */
 final class MessageGrpcService implements MessageServicePowerApi {
+    /** The limit on pending fetches covers a request up to this size. */
+    private static final int SMALL_FETCH_BYTES = 1 << 10;
+
+    /** The approximate heap size of one partition of a fetch in progress. */
+    private static final int FETCH_PARTITION_BYTES = 256;
+
     private final ProduceApi produceApi;
     private final ProducerIdApi producerIds;
     private final FetchApi fetchApi;
     private final CallMemoryRegistry accounts;
+    private final RequestBudget budget;
+    private final Authenticator authenticator;
     private final int inFlightRequestsMax;
     private final SharedKillSwitch stopping = KillSwitches.shared("streams");
     private final SharedKillSwitch stoppingReads = KillSwitches.shared("subscriptions");
 
-    MessageGrpcService(Apis apis, CallMemoryRegistry accounts, int inFlightRequestsMax) {
+    MessageGrpcService(Apis apis, CallMemoryRegistry accounts, RequestBudget budget, int inFlightRequestsMax) {
+        this.budget = budget;
+        this.authenticator = apis.authenticator();
         this.produceApi = apis.produce();
         this.producerIds = apis.producerIds();
         this.fetchApi = apis.fetch();
@@ -105,15 +118,32 @@ final class MessageGrpcService implements MessageServicePowerApi {
                 fetchApi.open(CallContexts.of(metadata), accounts.accountOf(metadata), /* zeroCopy= */ true);
         ResponseBacklog backlog = accounts.backlogOf(metadata);
         FileResponses files = accounts.filesOf(metadata);
+        String tenant = CallContexts.of(metadata).tenant(authenticator).name();
         return requests.mapAsyncUnordered(inFlightRequestsMax, request -> {
                     long offset = request.getRequest().getOffset();
-                    return fetchApi.fetchOne(request, context)
+                    return fetchCharged(request, context, tenant)
                             .thenApply(response -> Pair.create(backlog.track(response), offset));
                 })
                 .map(fetched -> FetchResponseEncoder.announce(fetched.first(), fetched.second(), files))
                 .via(new OutboundResponse.SendStage<>())
                 .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, context::close))
                 .via(stoppingReads.flow());
+    }
+
+    /** A fetch keeps its request while it waits for records, and a stream can have many fetches in flight. */
+    private CompletionStage<OutboundResponse<FetchStreamResponse>> fetchCharged(
+            FetchStreamRequest request, ReadContext context, String tenant) {
+        long bytes = 2L * request.getSerializedSize()
+                + (long) request.getRequest().getPartitionsCount() * FETCH_PARTITION_BYTES;
+        RequestBudget.Charge charge = budget.open(tenant, SMALL_FETCH_BYTES);
+        if (!charge.tryAdd(bytes)) {
+            FetchStreamResponse refused = FetchStreamResponse.newBuilder()
+                    .setCorrelationId(request.getCorrelationId())
+                    .setError(charge.refusal(bytes).toProto())
+                    .build();
+            return CompletableFuture.completedFuture(new OutboundResponse<>(refused, () -> {}));
+        }
+        return fetchApi.fetchOne(request, context).whenComplete((response, thrown) -> charge.close());
     }
 
     @Override

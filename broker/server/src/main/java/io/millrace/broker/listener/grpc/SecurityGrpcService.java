@@ -23,6 +23,8 @@ import io.millrace.protocol.v1.ListQuotasRequest;
 import io.millrace.protocol.v1.ListQuotasResponse;
 import io.millrace.protocol.v1.ListRevokedCertificatesRequest;
 import io.millrace.protocol.v1.ListRevokedCertificatesResponse;
+import io.millrace.protocol.v1.ListUsageRequest;
+import io.millrace.protocol.v1.ListUsageResponse;
 import io.millrace.protocol.v1.ListUsersRequest;
 import io.millrace.protocol.v1.ListUsersResponse;
 import io.millrace.protocol.v1.RevokeCertificateRequest;
@@ -31,14 +33,17 @@ import io.millrace.protocol.v1.SecurityServicePowerApi;
 import io.millrace.protocol.v1.UnrevokeCertificateRequest;
 import io.millrace.protocol.v1.UnrevokeCertificateResponse;
 import io.millrace.requests.security.SecurityApi;
+import io.millrace.requests.security.UsageApi;
 import java.util.concurrent.CompletionStage;
 
-/** The gRPC codec for {@link SecurityApi}. */
+/** The gRPC codec for {@link SecurityApi} and {@link UsageApi}. */
 final class SecurityGrpcService implements SecurityServicePowerApi {
     private final SecurityApi api;
+    private final UsageApi usage;
 
-    SecurityGrpcService(SecurityApi api) {
+    SecurityGrpcService(SecurityApi api, UsageApi usage) {
         this.api = api;
+        this.usage = usage;
     }
 
     @Override
@@ -94,6 +99,11 @@ final class SecurityGrpcService implements SecurityServicePowerApi {
     @Override
     public CompletionStage<ListQuotasResponse> listQuotas(ListQuotasRequest request, Metadata metadata) {
         return api.listQuotas(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<ListUsageResponse> listUsage(ListUsageRequest request, Metadata metadata) {
+        return usage.listUsage(request, CallContexts.of(metadata));
     }
 
     @Override

@@ -18,26 +18,27 @@ import akka.stream.KillSwitch;
 import akka.stream.KillSwitches;
 import akka.stream.SharedKillSwitch;
 import akka.stream.javadsl.Flow;
+import akka.stream.javadsl.Source;
 import akka.util.ByteString;
 import com.google.common.base.Suppliers;
 import com.typesafe.config.Config;
 import io.millrace.common.dispatch.ClientDispatchers;
+import io.millrace.common.dispatch.Tenant;
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.common.net.ClientText;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.common.net.ReceiveMemoryPool;
-import io.millrace.node.capacity.CapacityRegistry;
-import io.millrace.node.capacity.WorkBacklog;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.HostPort;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RequestError;
 import io.millrace.node.security.Session;
 import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
+import io.millrace.requests.memory.OutboundResponse;
+import io.millrace.requests.memory.RequestBudget;
 import io.millrace.requests.request.AccessControl;
 import io.millrace.requests.request.ConnectionId;
 import io.millrace.requests.request.RequestContext;
@@ -84,21 +85,32 @@ public final class ManagementServer {
     /** An estimate of the heap that a request occupies without its headers and body. */
     private static final int REQUEST_OVERHEAD_BYTES = 16 << 10;
 
+    /** A body also exists as text and as a parsed message. */
+    private static final int HEAP_BYTES_PER_BODY_BYTE = 3;
+
+    /** Akka's buffers are not charged, so a small heap gets fewer connections. */
+    private static final int HEAP_BYTES_PER_CONNECTION = 3 << 20;
+
+    private static final int RESPONSE_CHUNK_BYTES = 16 << 10;
+
     /**
      * The limits of the port.
      *
      * @param connectionsMax beyond this, the principal with the most connections loses its least recently used one
      * @param requestInterval a connection is closed if the headers of its next request are not complete within this
      *     time, which covers both idle and slow clients; it exceeds the duration of the longest operation
-     * @param bodiesBytesMax the limit on all partly received bodies
      */
-    record Limits(int connectionsMax, Duration requestInterval, Duration bodyTimeout, long bodiesBytesMax) {
+    record Limits(int connectionsMax, Duration requestInterval, Duration bodyTimeout) {
         /** Derives the limits from Akka's, which bound the headers and are set in {@code millrace-akka.conf}. */
         static Limits of(Config config) {
             Config akka = config.getConfig("akka.http.server");
             // Two thirds, so that Akka accepts new connections while evicted ones are closing.
-            int connectionsMax = Math.max(1, akka.getInt("max-connections") * 2 / 3);
-            return new Limits(connectionsMax, akka.getDuration("idle-timeout"), Duration.ofSeconds(10), 8 << 20);
+            int connectionsMax = (int) Math.max(
+                    1,
+                    Math.min(
+                            akka.getInt("max-connections") * 2 / 3,
+                            HeapBudget.heapBytes() / HEAP_BYTES_PER_CONNECTION));
+            return new Limits(connectionsMax, akka.getDuration("idle-timeout"), Duration.ofSeconds(10));
         }
     }
 
@@ -110,12 +122,17 @@ public final class ManagementServer {
     private final ConsoleFiles console = new ConsoleFiles();
     private final AccessControl access;
     private final Limits limits;
+    /** The pool of the client port, for partly received bodies and unsent responses. */
     private final ReceiveMemoryPool bodies;
-    final WorkBacklog queued;
+
+    private final RequestBudget requests;
     private final RateLimitedLog evictions = new RateLimitedLog(LOG);
 
     /** The open connections and the principal of their last request, least recently used first. */
     private final Map<KillSwitch, Principal> connections = new LinkedHashMap<>();
+
+    /** The memory of each connection's latest large response. */
+    private final Map<KillSwitch, ReceiveMemoryPool.Account> responses = new HashMap<>();
 
     ManagementServer(
             ActorSystem<?> system,
@@ -124,6 +141,8 @@ public final class ManagementServer {
             Authenticator authenticator,
             BrowserSessions sessions,
             AccessControl access,
+            ReceiveMemoryPool bodies,
+            RequestBudget requests,
             Limits limits) {
         this.system = system;
         this.routes = routes;
@@ -132,8 +151,8 @@ public final class ManagementServer {
         this.sessions = sessions;
         this.access = access;
         this.limits = limits;
-        this.bodies = new ReceiveMemoryPool(limits.bodiesBytesMax());
-        this.queued = new WorkBacklog("queued_http_bytes", 2 * limits.bodiesBytesMax());
+        this.bodies = bodies;
+        this.requests = requests;
     }
 
     /**
@@ -145,7 +164,8 @@ public final class ManagementServer {
             BrokerSettings settings,
             Authenticator authenticator,
             AccessControl access,
-            CapacityRegistry capacities) {
+            ReceiveMemoryPool bodies,
+            RequestBudget requests) {
         var routes =
                 Suppliers.memoize(() -> AkkaManagement.get(system).getRoutes().handler(system));
         BrowserSessions sessions = system.settings()
@@ -154,16 +174,16 @@ public final class ManagementServer {
                 .orElseThrow()
                 .components()
                 .sessions();
-        var server = new ManagementServer(
+        return new ManagementServer(
                 system,
                 request -> routes.get().apply(request),
                 new HostFilter(settings),
                 authenticator,
                 sessions,
                 access,
+                bodies,
+                requests,
                 Limits.of(settings.akka()));
-        capacities.register(server.queued::usage);
-        return server;
     }
 
     /** Opens the port. It stays open until the actor system terminates. */
@@ -198,8 +218,49 @@ public final class ManagementServer {
                 .mapAsync(1, request -> {
                     markUsed(connection);
                     return handle(request, connection)
-                            .thenApply(response -> forBrowsers(request, RegistryResponses.adapt(request, response)));
+                            .thenApply(response -> forBrowsers(request, RegistryResponses.adapt(request, response)))
+                            .thenApply(response -> charged(request, response, connection));
                 });
+    }
+
+    /**
+     * Charges a large response until the connection has taken it. If the memory is needed, the connection is reset. The
+     * console's files are free, because all connections share them.
+     */
+    private HttpResponse charged(HttpRequest request, HttpResponse response, KillSwitch connection) {
+        if (!(response.entity() instanceof HttpEntity.Strict entity)
+                || entity.getData().size() <= RESPONSE_CHUNK_BYTES
+                || console.find(request).isPresent()) {
+            return response;
+        }
+        ByteString data = entity.getData();
+        Object holder = holderOf(principalOf(connection), connectionOf(request));
+        ReceiveMemoryPool.Account account = bodies.open(() -> holder, () -> abort(connection));
+        account.charge(data.size());
+        replaceResponse(connection, account);
+        Source<ByteString, NotUsed> chunks = Source.range(0, data.size() - 1, RESPONSE_CHUNK_BYTES)
+                .map(start -> data.slice(start, start + RESPONSE_CHUNK_BYTES))
+                .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, account::close));
+        return response.withEntity(HttpEntities.create(entity.getContentType(), data.size(), chunks));
+    }
+
+    /** Akka may never run the source of a response, so the next response or the connection's end also releases it. */
+    private synchronized void replaceResponse(KillSwitch connection, ReceiveMemoryPool.Account account) {
+        ReceiveMemoryPool.Account previous = isOpen(connection) ? responses.put(connection, account) : account;
+        if (previous != null) {
+            previous.close();
+        }
+    }
+
+    private synchronized Principal principalOf(KillSwitch connection) {
+        return connections.getOrDefault(connection, Principal.ANONYMOUS);
+    }
+
+    /** Returns the principal or IP address that memory is charged to, by the same rule as on the client port. */
+    private static Object holderOf(Principal principal, ConnectionId connection) {
+        return principal.equals(Principal.ANONYMOUS)
+                ? connection.remoteAddress().getAddress()
+                : principal.toString();
     }
 
     private synchronized void markUsed(KillSwitch connection) {
@@ -236,6 +297,10 @@ public final class ManagementServer {
 
     private synchronized void forget(KillSwitch connection) {
         connections.remove(connection);
+        ReceiveMemoryPool.Account response = responses.remove(connection);
+        if (response != null) {
+            response.close();
+        }
     }
 
     /** The console has its own login form, so it gets no challenge, which would open the browser's password dialog. */
@@ -300,25 +365,30 @@ public final class ManagementServer {
                 .exceptionally(thrown -> ErrorResponses.of(ApiException.unwrap(thrown)));
     }
 
-    /** Routes a complete request on the request dispatcher. It counts while it waits, even if its connection closes. */
+    /**
+     * Routes a complete request on the request dispatcher. It counts until its route completes, even if its connection
+     * closes.
+     */
     private CompletionStage<HttpResponse> enqueue(HttpRequest request, KillSwitch connection) {
         if (PROBES.contains(request.getUri().path())) {
             return route(request);
         }
         long bytes = REQUEST_OVERHEAD_BYTES
-                + request.entity().getContentLengthOption().orElse(0)
+                + HEAP_BYTES_PER_BODY_BYTE
+                        * request.entity().getContentLengthOption().orElse(0)
                 + StreamSupport.stream(request.getHeaders().spliterator(), false)
                         .mapToLong(header -> header.value().length())
                         .sum();
-        ApiError full = new RequestError.Overloaded("the caller has used its fair share of queued_http_bytes", 0);
+
         Supplier<CompletionStage<HttpResponse>> task = () -> isOpen(connection)
                 ? route(request)
                 : CompletableFuture.completedFuture(malformed("its connection is closed"));
         Executor executor = ClientDispatchers.requests(system);
-        return callerOf(request)
-                .tenant(authenticator)
-                .call(() -> queued.track(bytes, full, () -> CompletableFuture.supplyAsync(task, executor)))
-                .thenCompose(response -> response);
+        Tenant tenant = callerOf(request).tenant(authenticator);
+        RequestBudget.Charge charge = requests.acquire(tenant.name(), bytes);
+        return CompletableFuture.completedFuture(task)
+                .thenComposeAsync(Supplier::get, tenant.on(executor))
+                .whenComplete((response, thrown) -> charge.close());
     }
 
     private CompletionStage<HttpResponse> route(HttpRequest request) {
@@ -342,9 +412,7 @@ public final class ManagementServer {
         }
         SharedKillSwitch eviction = KillSwitches.shared("http-body");
         RequestContext caller = callerOf(request);
-        Object holder = caller.principal().equals(Principal.ANONYMOUS)
-                ? caller.connection().remoteAddress().getAddress()
-                : caller.principal();
+        Object holder = holderOf(caller.principal(), caller.connection());
         int lengthMax = (int) Math.min(
                 BODY_BYTES_MAX, request.entity().getContentLengthOption().orElse(BODY_BYTES_MAX));
         BodyBuffer buffer = new BodyBuffer(

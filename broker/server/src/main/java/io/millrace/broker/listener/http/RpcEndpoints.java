@@ -112,6 +112,7 @@ final class RpcEndpoints {
                 rpc(SecurityServiceGrpc.getListUsersMethod(), security::listUsers),
                 rpc(SecurityServiceGrpc.getListAclsMethod(), security::listAcls),
                 rpc(SecurityServiceGrpc.getListQuotasMethod(), security::listQuotas),
+                rpc(SecurityServiceGrpc.getListUsageMethod(), apis.usage()::listUsage),
                 rpc(SecurityServiceGrpc.getCreateUserMethod(), security::createUser)
                         .guardedBy(mayAlter),
                 rpc(SecurityServiceGrpc.getAlterUserMethod(), security::alterUser)

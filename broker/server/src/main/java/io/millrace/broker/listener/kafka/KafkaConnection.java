@@ -11,6 +11,7 @@ import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.FrameRejectedException;
 import io.millrace.common.net.ReceiveMemoryPool;
 import io.millrace.node.security.Session;
+import io.millrace.requests.memory.RequestBudget;
 import io.millrace.requests.request.RequestContext;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.netty.channel.Channel;
@@ -40,6 +41,12 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
     static final int HEADER_BYTES_MIN = 8;
     /** The size limit of a request before authentication. It leaves space for a large token. */
     static final int UNAUTHENTICATED_BYTES_MAX = 32 << 10;
+
+    /**
+     * The heap of a connection's only request that the limit on connections covers. A heartbeat, a commit or a login
+     * therefore never waits for memory.
+     */
+    private static final int INCLUDED_REQUEST_BYTES = 8 << 10;
 
     private static final long QUEUE_RETRY_MILLIS = 10;
 
@@ -169,16 +176,23 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
     }
 
     private boolean enqueue(ByteBuffer frame, InFlight request) {
-        // Retain first, because another thread can finish the request as soon as it is queued.
-        dispatcher.retain();
         Session session = authenticator.isAuthenticated() ? authenticator.session() : Session.ANONYMOUS;
         RequestContext caller = connection.contextOf(session);
         Tenant tenant = dispatcher.throttle().metered(caller.tenant(service.authenticator()), request.key());
-        if (!requests.offer(tenant, frame)) {
-            dispatcher.release();
+        boolean isIdentified =
+                authenticator.isAuthenticated() || !service.authenticator().isEnabled();
+        RequestBudget.Charge charge = service.queues()
+                .budget()
+                .open(
+                        isIdentified ? tenant.name() : RequestBudget.UNAUTHENTICATED,
+                        inFlight.isEmpty() ? INCLUDED_REQUEST_BYTES : 0);
+        if (!charge.tryAdd(request.bytes() + KafkaDispatcher.parsingAllowance(request.bytes()))) {
             scheduleRetry();
             return false;
         }
+        // Retain first, because another thread can finish the request as soon as it is queued.
+        dispatcher.retain();
+        requests.add(tenant, frame, charge);
         inFlight.add(request);
         inFlightBytes += request.bytes();
         if (request.trusted()) {
@@ -187,7 +201,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
         return true;
     }
 
-    /** Kafka has no error for an overloaded broker, so a request waits while the shared queue is full. */
+    /** Kafka has no error for an overloaded broker, so a request waits while its share of the memory is used up. */
     private void scheduleRetry() {
         if (!retryScheduled) {
             retryScheduled = true;

@@ -13,6 +13,8 @@ import io.millrace.common.net.ClientText;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.common.net.ReceiveMemoryPool;
 import io.millrace.node.error.ApiError;
+import io.millrace.protocol.security.Principal;
+import io.millrace.requests.memory.RequestBudget;
 import io.millrace.requests.metrics.KafkaApiMeters;
 import io.millrace.shaded.kafka.common.message.DescribeUserScramCredentialsRequestData;
 import io.millrace.shaded.kafka.common.message.ProduceRequestData;
@@ -28,6 +30,7 @@ import io.millrace.shaded.kafka.common.requests.AbstractResponse;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -44,10 +47,36 @@ import org.slf4j.LoggerFactory;
 final class KafkaDispatcher {
     private static final RateLimitedLog FAILURES = new RateLimitedLog(LoggerFactory.getLogger(KafkaDispatcher.class));
 
-    /** Smaller requests are not charged while their handler runs. A connection has only one, apart from Produce. */
-    private static final int CHARGED_REQUEST_BYTES_MIN = 16 << 10;
+    /** The heap of a request in progress, apart from its frame and its fields. */
+    private static final int REQUEST_OVERHEAD_BYTES = 1 << 10;
+
+    /**
+     * Longer client ids are truncated, because connections and handlers keep them. The limit is one character above the
+     * longest name in a quota, so a truncated id cannot match another client's quota.
+     */
+    private static final int CLIENT_ID_LENGTH_MAX = Principal.NAME_LENGTH_MAX + 1;
+
     /** Smaller responses are covered by the writer's estimate. */
     private static final int CHARGED_RESPONSE_BYTES_MIN = 1 << 10;
+
+    /**
+     * The requests of consumers and transactional producers to their coordinators. Some clients treat REQUEST_TIMED_OUT
+     * as fatal in them. Their handlers avoid that code, but a request without memory never reaches its handler.
+     */
+    private static final Set<ApiKeys> COORDINATOR_APIS = Set.of(
+            ApiKeys.JOIN_GROUP,
+            ApiKeys.SYNC_GROUP,
+            ApiKeys.HEARTBEAT,
+            ApiKeys.LEAVE_GROUP,
+            ApiKeys.CONSUMER_GROUP_HEARTBEAT,
+            ApiKeys.SHARE_GROUP_HEARTBEAT,
+            ApiKeys.OFFSET_COMMIT,
+            ApiKeys.OFFSET_FETCH,
+            ApiKeys.INIT_PRODUCER_ID,
+            ApiKeys.ADD_PARTITIONS_TO_TXN,
+            ApiKeys.ADD_OFFSETS_TO_TXN,
+            ApiKeys.TXN_OFFSET_COMMIT,
+            ApiKeys.END_TXN);
 
     private final KafkaService service;
     private final BatchWindow batches;
@@ -76,7 +105,7 @@ final class KafkaDispatcher {
     /** Whether a produce request with acks has started after the disconnect. Only {@link #dispatch} uses it. */
     private boolean hasUnsendableResponse;
 
-    /** Creates a dispatcher that charges large requests and responses to {@code memory}. */
+    /** Creates a dispatcher that charges large responses to {@code memory}. */
     KafkaDispatcher(
             KafkaService service,
             ClientConnection connection,
@@ -100,6 +129,11 @@ final class KafkaDispatcher {
         this.throttle = new ConnectionThrottle(service.quotas(), authenticator.session());
         authenticator.register(connectionHandlers);
         VersionNegotiation.register(connectionHandlers, service.handlers(), service.identity());
+    }
+
+    /** Returns the heap that is charged with a frame for its parsed fields. Few requests need more. */
+    static int parsingAllowance(int frameBytes) {
+        return (4 << 10) + frameBytes / 16;
     }
 
     ConnectionThrottle throttle() {
@@ -140,27 +174,32 @@ final class KafkaDispatcher {
         fail(CloseCause.INTERNAL_ERROR, "a Kafka request failed unexpectedly");
     }
 
-    /** Handles a raw SASL token, or a request of at least {@link KafkaConnection#HEADER_BYTES_MIN} bytes. Does not throw. */
-    void dispatch(ByteBuffer frame) {
+    /**
+     * Handles a raw SASL token, or a request of at least {@link KafkaConnection#HEADER_BYTES_MIN} bytes. Does not
+     * throw.
+     *
+     * @param charge holds the frame and its {@link #parsingAllowance}; it is closed when the request has ended
+     */
+    void dispatch(ByteBuffer frame, RequestBudget.Charge charge) {
         ResponseSequencer.Slot slot = responses.reserve();
         if (authenticator.expectsRawToken()) {
             var unused = authenticator.onRawToken(frame).whenComplete((token, thrown) -> {
                 if (thrown != null) {
                     failed = true; // The authenticator closes the connection.
                 }
-                send(slot, thrown == null ? ResponseEncoder.Encoded.of(ByteBuffer.wrap(token)) : null, () -> {});
+                send(slot, thrown == null ? ResponseEncoder.Encoded.of(ByteBuffer.wrap(token)) : null, charge::close);
             });
             return;
         }
         short keyId = frame.getShort(0);
         short version = frame.getShort(Short.BYTES);
         if (failed || (disconnected && keyId != ApiKeys.PRODUCE.id)) {
-            send(slot, null, () -> {});
+            send(slot, null, charge::close);
             return;
         }
         Runnable start;
         try {
-            start = parse(frame, keyId, version, slot);
+            start = parse(frame, keyId, version, slot, charge);
         } catch (RuntimeException e) {
             // Each API has its own error response, which is built from the parsed request. As in Kafka, a request that
             // cannot be parsed therefore closes the connection.
@@ -170,20 +209,21 @@ final class KafkaDispatcher {
                     CloseCause.PROTOCOL_ERROR,
                     "it sent an invalid Kafka request (" + name + ", version " + version + "): "
                             + ClientText.escape(problem, 200));
-            send(slot, null, () -> {});
+            send(slot, null, charge::close);
             return;
         }
         start.run();
     }
 
     /** Returns the action that completes the slot. Like Kafka, it ignores bytes after the last field. */
-    private Runnable parse(ByteBuffer frame, short keyId, short version, ResponseSequencer.Slot slot) {
+    private Runnable parse(
+            ByteBuffer frame, short keyId, short version, ResponseSequencer.Slot slot, RequestBudget.Charge charge) {
         KafkaHandlers.Entry api = find(keyId);
         ApiKeys key = api.key();
         int correlationId = frame.getInt(2 * Short.BYTES);
         // A client sends ApiVersions before it knows the broker's versions, so a newer one is not a protocol error.
         if (key == ApiKeys.API_VERSIONS && !api.serves(version)) {
-            return () -> send(slot, VersionNegotiation.rejectApiVersions(correlationId, api), () -> {});
+            return () -> send(slot, VersionNegotiation.rejectApiVersions(correlationId, api), charge::close);
         }
         boolean isOldProduce = key == ApiKeys.PRODUCE && version >= 0 && version < key.oldestVersion();
         if (!isOldProduce && !key.isVersionSupported(version)) {
@@ -192,9 +232,12 @@ final class KafkaDispatcher {
         }
         RequestReader reader = new RequestReader(frame.duplicate());
         RequestHeaderData header = new RequestHeaderData(reader, key.requestHeaderVersion(version));
+        if (header.clientId() != null && header.clientId().length() > CLIENT_ID_LENGTH_MAX) {
+            header.setClientId(header.clientId().substring(0, CLIENT_ID_LENGTH_MAX));
+        }
         if (isOldProduce) {
             ResponseEncoder.Encoded rejection = VersionNegotiation.rejectOldProduce(correlationId, version, reader);
-            return () -> send(slot, rejection, () -> {});
+            return () -> send(slot, rejection, charge::close);
         }
         AbstractRequest body = reader.readRequest(key, version);
         if (body.data() instanceof ProduceRequestData produce) {
@@ -203,13 +246,12 @@ final class KafkaDispatcher {
         if (disconnected && body.data() instanceof ProduceRequestData produce && produce.acks() != 0) {
             // Kafka writes the request, and stops reading when it cannot send the response.
             if (hasUnsendableResponse) {
-                return () -> send(slot, null, () -> {});
+                return () -> send(slot, null, charge::close);
             }
             hasUnsendableResponse = true;
         }
-        // The API accounts for the records of a produce request.
-        long heapBytes = reader.parsedBytes() + (key == ApiKeys.PRODUCE ? 0 : frame.remaining());
-        return () -> start(api, header, body, heapBytes, slot);
+        long growth = REQUEST_OVERHEAD_BYTES + reader.parsedBytes() - parsingAllowance(frame.remaining());
+        return () -> start(api, header, body, charge, growth, slot);
     }
 
     private KafkaHandlers.Entry find(short keyId) {
@@ -228,7 +270,8 @@ final class KafkaDispatcher {
             KafkaHandlers.Entry api,
             RequestHeaderData header,
             AbstractRequest body,
-            long heapBytes,
+            RequestBudget.Charge charge,
+            long growth,
             ResponseSequencer.Slot slot) {
         long startNanos = System.nanoTime();
         KafkaApiMeters meters = service.meters().apply(api.key());
@@ -237,18 +280,17 @@ final class KafkaDispatcher {
             return service.errors().toApiError(thrown);
         };
         KafkaRequest request =
-                new KafkaRequest(header, resources, errors, reason -> fail(CloseCause.REQUEST_FAILED, reason));
+                new KafkaRequest(header, resources, charge, errors, reason -> fail(CloseCause.REQUEST_FAILED, reason));
         throttle.onRequest(request);
-        if (heapBytes >= CHARGED_REQUEST_BYTES_MIN) {
-            // A disconnect closes the account, so the charge fails. A produce request must still be written then.
-            if (!charge(heapBytes) && !disconnected) {
-                send(slot, null, () -> {});
-                return;
-            }
-            request.onResponseWritten(() -> memory.release(heapBytes));
-        }
+        request.onResponseWritten(charge::close);
         CompletionStage<? extends ApiMessage> result;
         try {
+            if (!charge.tryAdd(growth)) {
+                if (api.key() == ApiKeys.PRODUCE) {
+                    request.writes().onBatchRefused();
+                }
+                throw charge.refusal(growth).asException();
+            }
             result = api.serves(request.version())
                     ? api.handler().handle(body.data(), request)
                     : CompletableFuture.completedFuture(errorResponse(body, Errors.UNSUPPORTED_VERSION.exception()));
@@ -263,18 +305,25 @@ final class KafkaDispatcher {
                 throttle.onResponse(api.key(), request, message);
                 if (!request.isResponseOmitted() && !failed && !disconnected) {
                     encoded = ResponseEncoder.encode(
-                            header.correlationId(), Objects.requireNonNull(message), request.version());
+                            header.correlationId(),
+                            Objects.requireNonNull(message),
+                            request.version(),
+                            this::chargeResponse);
                 }
             } catch (RuntimeException | OutOfMemoryError e) {
                 onUnexpected(e);
             }
             meters.recordRequest(System.nanoTime() - startNanos);
-            send(slot, encoded, request::markResponseWritten);
+            sendCharged(slot, encoded, request::markResponseWritten);
         });
     }
 
     private @Nullable ApiMessage errorResponse(AbstractRequest body, ApiError error) {
-        return errorResponse(body, KafkaErrors.of(error).exception(KafkaErrors.message(error)));
+        Errors code = KafkaErrors.of(error);
+        if (code == Errors.REQUEST_TIMED_OUT && COORDINATOR_APIS.contains(body.apiKey())) {
+            code = Errors.NOT_COORDINATOR;
+        }
+        return errorResponse(body, code.exception(KafkaErrors.message(error)));
     }
 
     /** Closes the connection and returns null if the request cannot have a response, as with acks=0. */
@@ -310,16 +359,23 @@ final class KafkaDispatcher {
         return response;
     }
 
+    private void send(ResponseSequencer.Slot slot, ResponseEncoder.@Nullable Encoded response, Runnable onWritten) {
+        sendCharged(slot, response != null && chargeResponse(response.copiedBytes()) ? response : null, onWritten);
+    }
+
+    /** Only copied bytes are charged here, because the API has reserved memory for fetched records. */
+    private boolean chargeResponse(int copiedBytes) {
+        return copiedBytes < CHARGED_RESPONSE_BYTES_MIN || charge(copiedBytes);
+    }
+
     /**
      * Completes a slot. A null response becomes a frame without bytes, so that the connection still counts the request
-     * as finished. Only copied bytes are charged here, because the API has reserved memory for fetched records.
+     * as finished.
      */
-    private void send(ResponseSequencer.Slot slot, ResponseEncoder.@Nullable Encoded response, Runnable onWritten) {
+    private void sendCharged(
+            ResponseSequencer.Slot slot, ResponseEncoder.@Nullable Encoded response, Runnable onWritten) {
         int charged =
                 response == null || response.copiedBytes() < CHARGED_RESPONSE_BYTES_MIN ? 0 : response.copiedBytes();
-        if (charged > 0) {
-            charge(charged);
-        }
         Runnable onRelease = () -> {
             if (charged > 0) {
                 memory.release(charged);

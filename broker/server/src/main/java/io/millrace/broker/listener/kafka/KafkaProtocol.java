@@ -28,7 +28,7 @@ public final class KafkaProtocol implements ClientProtocol {
     private static final int FIRST_FRAME_BYTES_MAX = 1 << 27;
 
     /** A connection stops reading at this fraction of the limit at which the API would reject its writes. */
-    private static final int CONNECTION_BYTES_DIVISOR = 4;
+    private static final int CONNECTION_BYTES_DIVISOR = 3;
 
     /** Created for the first connection, because it loads several hundred classes. */
     private final Supplier<KafkaService> service;

@@ -19,16 +19,20 @@ final class RequestReader extends ByteBufferAccessor {
     /** Enough to fetch from 25,000 partitions. */
     static final int FIELDS_MAX = 200_000;
 
-    /** An estimate of the heap that a parsed field occupies. */
-    private static final int FIELD_HEAP_BYTES = 32;
+    /** An estimate of the heap that a parsed field occupies, with its part of the handler's objects and response. */
+    private static final int FIELD_HEAP_BYTES = 64;
+
+    /** The heap of a string without its characters, each of which can take two bytes. */
+    private static final int STRING_HEAP_BYTES = 48;
 
     /** Handlers may compare two topic names for each partition. This limits the product of the two lengths. */
     static final long COMPARED_BYTES_MAX = FIELDS_MAX * 1_024L;
 
-    /** Only records may make a request larger than this, because only their memory is accounted for. */
+    /** Bounds the heap that a request takes while it is parsed, before it is charged. */
     private static final int STRING_BYTES_MAX = 4 << 20;
 
     private int fields;
+    private int strings;
     private long stringBytes;
     private int longestString;
 
@@ -53,7 +57,7 @@ final class RequestReader extends ByteBufferAccessor {
 
     /** Returns an estimate of the heap that the parsed fields occupy, in addition to the frame. */
     long parsedBytes() {
-        return (long) fields * FIELD_HEAP_BYTES;
+        return (long) fields * FIELD_HEAP_BYTES + (long) strings * STRING_HEAP_BYTES + 2 * stringBytes;
     }
 
     private void count() {
@@ -104,6 +108,7 @@ final class RequestReader extends ByteBufferAccessor {
 
     @Override
     public String readString(int length) {
+        strings++;
         stringBytes += length;
         if (stringBytes > STRING_BYTES_MAX) {
             throw new IllegalArgumentException("its strings have more than " + STRING_BYTES_MAX + " bytes");

@@ -11,6 +11,9 @@ import io.millrace.shaded.kafka.common.record.internal.BaseRecords;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
 
 /** The encoder of one response. It copies the small fields into one buffer, and only refers to the records. */
 final class ResponseEncoder extends ByteBufferAccessor {
@@ -35,12 +38,25 @@ final class ResponseEncoder extends ByteBufferAccessor {
     }
 
     static Encoded encode(int correlationId, ApiMessage response, short version) {
+        return Objects.requireNonNull(encode(correlationId, response, version, bytes -> true));
+    }
+
+    /**
+     * Encodes a response, or returns null if it gets no memory. A response can be far larger than its message, whose
+     * entries can all refer to the same string.
+     *
+     * @param reserve receives {@link Encoded#copiedBytes} before they are allocated
+     */
+    static @Nullable Encoded encode(int correlationId, ApiMessage response, short version, IntPredicate reserve) {
         ResponseHeaderData header = new ResponseHeaderData().setCorrelationId(correlationId);
         short headerVersion = ApiKeys.forId(response.apiKey()).responseHeaderVersion(version);
         ObjectSerializationCache cache = new ObjectSerializationCache();
         MessageSizeAccumulator size = new MessageSizeAccumulator();
         header.addSize(size, cache, headerVersion);
         response.addSize(size, cache, version);
+        if (!reserve.test(size.sizeExcludingZeroCopy())) {
+            return null;
+        }
         ResponseEncoder encoder = new ResponseEncoder(size.sizeExcludingZeroCopy());
         header.write(encoder, cache, headerVersion);
         response.write(encoder, cache, version);

@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.net;
 
+import io.millrace.common.memory.HeapBudget;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.common.net.ReceiveMemoryPool;
 import io.millrace.node.capacity.Capacity;
@@ -145,6 +146,11 @@ public final class ClientConnectionRegistry {
 
     public ReceiveMemoryPool receiveMemory() {
         return receiveMemory;
+    }
+
+    /** Returns the approximate heap size of the open connections, without their streams and sessions. */
+    public synchronized long heapBytes() {
+        return (long) port.all.size() * HeapBudget.CONNECTION_BYTES;
     }
 
     /** Returns the number of open connections that use a protocol. */

@@ -1,14 +1,14 @@
 package io.millrace.broker.listener.net;
 
 import io.millrace.common.dispatch.Tenant;
-import io.millrace.node.capacity.WorkBacklog;
+import io.millrace.requests.memory.RequestBudget;
 import java.nio.ByteBuffer;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Consumer;
+import java.util.function.BiConsumer;
 
 /**
  * The complete requests of one connection that wait for a dispatcher thread. They are handled one at a time, in order.
@@ -21,16 +21,16 @@ public final class FrameQueue {
     /** A busy connection gives up its thread after this time. */
     private static final long TIME_SLICE_NANOS = 1_000_000;
 
+    /** What the queues of all connections share. */
+    public record Shared(Executor executor, RequestBudget budget) {}
+
     /** An estimate of the heap that an empty request occupies. */
     private static final int REQUEST_OVERHEAD_BYTES = 128;
 
-    /** What the queues of all connections share. The backlog counts bytes. */
-    public record Shared(Executor executor, WorkBacklog backlog) {}
-
-    private record Entry(Tenant tenant, ByteBuffer request, long size) {}
+    private record Entry(Tenant tenant, ByteBuffer request, RequestBudget.Charge charge, long size) {}
 
     private final Shared shared;
-    private final Consumer<ByteBuffer> handler;
+    private final BiConsumer<ByteBuffer, RequestBudget.Charge> handler;
     private final Runnable onSpaceAvailable;
     private final Queue<Entry> requests = new ConcurrentLinkedQueue<>();
     private final AtomicLong bytes = new AtomicLong();
@@ -40,27 +40,24 @@ public final class FrameQueue {
     /**
      * Creates a queue. Both callbacks run on the executor.
      *
-     * @param handler handles one request, and must not throw
+     * @param handler handles one request, and later closes its charge; must not throw
      * @param onSpaceAvailable called when the queue is no longer full
      */
-    public FrameQueue(Shared shared, Consumer<ByteBuffer> handler, Runnable onSpaceAvailable) {
+    public FrameQueue(Shared shared, BiConsumer<ByteBuffer, RequestBudget.Charge> handler, Runnable onSpaceAvailable) {
         this.shared = shared;
         this.handler = handler;
         this.onSpaceAvailable = onSpaceAvailable;
     }
 
-    /** Adds a request, unless the tenant has used up its share of the backlog. */
-    public boolean offer(Tenant tenant, ByteBuffer request) {
+    /** Adds a request that has been charged. */
+    public void add(Tenant tenant, ByteBuffer request, RequestBudget.Charge charge) {
         long size = (long) request.remaining() + REQUEST_OVERHEAD_BYTES;
-        if (!shared.backlog().tryAdd(tenant, size)) {
-            return false;
-        }
+
         bytes.addAndGet(size);
-        requests.add(new Entry(tenant, request, size));
+        requests.add(new Entry(tenant, request, charge, size));
         if (count.getAndIncrement() == 0) {
             schedule();
         }
-        return true;
     }
 
     public boolean isFull() {
@@ -76,8 +73,7 @@ public final class FrameQueue {
         Tenant tenant = Tenant.current();
         do {
             Entry next = requests.remove();
-            handler.accept(next.request());
-            shared.backlog().remove(next.tenant(), next.size());
+            handler.accept(next.request(), next.charge());
             long before = bytes.getAndAdd(-next.size());
             if (before >= BYTES_FULL && before - next.size() < BYTES_FULL) {
                 onSpaceAvailable.run();

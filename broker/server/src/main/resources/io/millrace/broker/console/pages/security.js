@@ -1,5 +1,5 @@
 import { change, get, useLoad } from '../api.js';
-import { words } from '../format.js';
+import { bytes, count, words } from '../format.js';
 import { Action, badge, Card, Check, Empty, Field, html, loaded, Page, Table } from '../ui.js';
 
 const options = constants => Object.fromEntries(constants.split(' ').map(constant => [constant, words(constant)]));
@@ -12,7 +12,7 @@ const Password = () =>
 
 export const Security = ({ identity }) => html`
   <${Page} title="Users and ACLs">
-    ${identity.mechanism !== 'none' ? html`<${Users} /><${Acls} />` : html`
+    ${identity.mechanism !== 'none' ? html`<${Users} /><${Acls} /><${Usage} />` : html`
       <${Card}><${Empty}>Security is off, so there are no users. To try it, run: millrace quickstart --secure<//><//>`}
   <//>`;
 
@@ -72,5 +72,28 @@ function Acls() {
             <p>${acl.principal} · ${words(acl.permission)} · ${words(acl.operation)} · ${resourceOf(acl)}</p>
           <//>`],
       ]} empty="There are no ACLs, so only super users have access." />`)}
+    <//>`;
+}
+
+/** Returns a row for an owner's disk space, and one for each capacity that it uses. */
+const usageRows = brokerId => ({ principal, storedBytes, storageQuotaBytes, capacities }) => [
+  { principal, name: 'stored_bytes', scope: 'Cluster', used: storedBytes, limit: storageQuotaBytes },
+  ...capacities.map(({ name, used, fairShare }) =>
+    ({ principal, name, scope: name === 'partitions' ? 'Cluster' : `Broker ${brokerId}`, used, limit: fairShare })),
+];
+
+function Usage() {
+  const list = useLoad(() => get('usage'));
+  const amount = (row, value) => value == null ? 'None' : (row.name.endsWith('_bytes') ? bytes : count)(value);
+  return html`
+    <${Card} title="Usage by owner">${loaded(list, ({ brokerId, owners }) => html`
+      <${Table} rows=${owners.flatMap(usageRows(brokerId))} id=${row => `${row.principal} ${row.name}`} columns=${[
+        ['Owner', row => row.principal],
+        ['Resource', row => words(row.name)],
+        ['Counted in', row => row.scope],
+        ['Used', row => amount(row, row.used)],
+        ['Quota or fair share', row => amount(row, row.limit)],
+        ['Percent', row => row.limit ? Math.floor(100 * row.used / row.limit) : null, count],
+      ]} search="Search owners" empty="No user owns anything. Topics that a super user creates have no owner." />`)}
     <//>`;
 }

@@ -88,6 +88,7 @@ function Topic({ name, tab, parameters }) {
         <${Facts} of=${{
           'Partitions': count(partitions.length),
           'Replication factor': topic.replicationFactor,
+          ...topic.owner && { Owner: topic.owner },
           'Retained offsets': count(sum(partitions, one => one.highWatermark - one.logStartOffset)),
           [remoteUrl ? 'Local size of one copy' : 'Size of one copy']: bytes(sum(partitions, one => one.sizeBytes)),
           ...remoteUrl && {

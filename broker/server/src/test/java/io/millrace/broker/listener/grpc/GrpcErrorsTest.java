@@ -169,6 +169,13 @@ class GrpcErrorsTest {
                         true,
                         "quota",
                         "limit"),
+                row(
+                        new RequestError.StorageQuotaExceeded("t", "User:eve", 2, 1),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.STORAGE_QUOTA_EXCEEDED,
+                        false,
+                        "topic",
+                        "limit_bytes"),
                 row(new SecurityError.UnknownUser("u"), Code.NOT_FOUND, ErrorReason.UNKNOWN_USER, false, "user"),
                 row(
                         new SecurityError.UserAlreadyExists("u"),
@@ -367,7 +374,7 @@ class GrpcErrorsTest {
                         "topic",
                         "partition"),
                 row(
-                        new PartitionError.RemoteStorageUnavailable("t", 0, "p"),
+                        new PartitionError.RemoteStorageUnavailable("t", 0, "p", 0),
                         Code.UNAVAILABLE,
                         ErrorReason.REMOTE_STORAGE_UNAVAILABLE,
                         true,

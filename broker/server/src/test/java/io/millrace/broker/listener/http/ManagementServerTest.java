@@ -7,8 +7,8 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import com.typesafe.config.ConfigFactory;
-import io.millrace.common.dispatch.Tenant;
 import io.millrace.common.net.ClientText;
+import io.millrace.common.net.ReceiveMemoryPool;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.HostPort;
 import io.millrace.node.config.SettingsLoader;
@@ -18,7 +18,9 @@ import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.node.security.tls.TlsFixture;
 import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.requests.memory.RequestBudget;
 import io.millrace.requests.request.AccessControl;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetAddress;
@@ -75,15 +77,29 @@ class ManagementServerTest {
     }
 
     private static ManagementServer newServer(int connectionsMax, Duration requestInterval, Duration bodyTimeout) {
+        return newServer(
+                new ManagementServer.Limits(connectionsMax, requestInterval, bodyTimeout),
+                new ReceiveMemoryPool(3 << 19),
+                new RequestBudget(8 << 20),
+                CompletableFuture.completedFuture(HttpResponse.create()));
+    }
+
+    private static ManagementServer newServer(
+            ManagementServer.Limits limits,
+            ReceiveMemoryPool pool,
+            RequestBudget requests,
+            CompletableFuture<HttpResponse> response) {
         return new ManagementServer(
                 KIT.system(),
-                request -> CompletableFuture.completedFuture(HttpResponse.create()),
+                request -> response,
                 new HostFilter(SETTINGS),
                 Authenticator.DISABLED,
                 new BrowserSessions("test", () -> 0),
                 new AccessControl(
                         Authorizer.ALLOW_ALL, new AuditLog(1, line -> {}, () -> {}), () -> ClusterRole.INITIAL),
-                new ManagementServer.Limits(connectionsMax, requestInterval, bodyTimeout, 3 << 19));
+                pool,
+                requests,
+                limits);
     }
 
     private static int bind(ManagementServer server, Optional<BrokerTls> tls) {
@@ -165,14 +181,31 @@ class ManagementServerTest {
 
     @Test
     void fullQueueRejectsRequestsButNotProbes() throws IOException {
-        ManagementServer server = newServer(100, LONG, LONG);
-        int port = bind(server, Optional.empty());
+        RequestBudget requests = new RequestBudget(1 << 20);
+        var limits = new ManagementServer.Limits(100, LONG, LONG);
+        var response = CompletableFuture.completedFuture(HttpResponse.create());
+        int port = bind(newServer(limits, new ReceiveMemoryPool(1 << 20), requests, response), Optional.empty());
         assertThat(status(port, post(10, 10))).isEqualTo(200);
-        assertThat(server.queued.usage().used()).isZero();
+        assertThat(requests.usage().used()).isZero();
 
-        server.queued.tryAdd(Tenant.BROKER, server.queued.limit());
+        for (int tenant = 0; tenant < 4; tenant++) {
+            requests.acquire("other-" + tenant, (768 << 10) >> (2 * tenant));
+        }
         assertThat(status(port, post(10, 10))).isEqualTo(429);
         assertThat(status(port, get("/ready", "localhost"))).isEqualTo(200);
+    }
+
+    @Test
+    void unreadResponseIsChargedUntilItsConnectionEnds() throws IOException {
+        ReceiveMemoryPool pool = new ReceiveMemoryPool(64 << 20);
+        var limits = new ManagementServer.Limits(100, LONG, LONG);
+        var response = CompletableFuture.completedFuture(HttpResponse.create().withEntity(new byte[32 << 20]));
+        int port = bind(newServer(limits, pool, new RequestBudget(1 << 20), response), Optional.empty());
+        try (Socket client = send(port, get("/large", "localhost"))) {
+            assertThat(client.getInputStream().read()).isEqualTo('H');
+            assertThat(pool.bytes()).isEqualTo(32 << 20);
+        }
+        Await.until("the response is released", () -> pool.bytes() == 0);
     }
 
     @Test

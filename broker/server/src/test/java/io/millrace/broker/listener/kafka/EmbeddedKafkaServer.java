@@ -7,10 +7,10 @@ import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.net.ClientConnectionRegistry;
 import io.millrace.broker.listener.net.EmbeddedClient;
 import io.millrace.broker.listener.net.FrameQueue;
-import io.millrace.node.capacity.WorkBacklog;
 import io.millrace.node.config.BrokerSettings.PortLimits;
 import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.node.security.quota.VirtualQuotas;
+import io.millrace.requests.memory.RequestBudget;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.metrics.KafkaApiMeters;
 import io.millrace.requests.request.ExceptionMapper;
@@ -46,7 +46,7 @@ final class EmbeddedKafkaServer {
     final ClientConnectionRegistry registry = new ClientConnectionRegistry(
             new PortLimits(1_000, 1_000, IDLE_TIMEOUT, RECEIVE_TIMEOUT, MEMORY_BYTES), Long.MAX_VALUE);
     private final Queue<Runnable> dispatcher = new ArrayDeque<>();
-    final FrameQueue.Shared queues = new FrameQueue.Shared(dispatcher::add, new WorkBacklog("test", 2L * MEMORY_BYTES));
+    final FrameQueue.Shared queues = new FrameQueue.Shared(dispatcher::add, new RequestBudget(MEMORY_BYTES));
     final VirtualQuotas quotas = new VirtualQuotas();
     final KafkaProtocol protocol;
     final List<Call> calls = new ArrayList<>();

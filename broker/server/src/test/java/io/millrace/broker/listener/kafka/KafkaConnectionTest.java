@@ -9,10 +9,10 @@ import static io.millrace.broker.listener.kafka.KafkaTestClient.encode;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.broker.TestBroker;
+import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.RecordChunks;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.EmbeddedClient;
-import io.millrace.common.dispatch.Tenant;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.error.SecurityError;
@@ -21,6 +21,7 @@ import io.millrace.node.security.Session;
 import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.QuotaEntity;
+import io.millrace.requests.memory.RequestBudget;
 import io.millrace.shaded.kafka.common.errors.RetriableException;
 import io.millrace.shaded.kafka.common.message.ApiVersionsRequestData;
 import io.millrace.shaded.kafka.common.message.ApiVersionsResponseData;
@@ -35,6 +36,7 @@ import io.millrace.shaded.kafka.common.message.SaslAuthenticateRequestData;
 import io.millrace.shaded.kafka.common.message.SaslHandshakeRequestData;
 import io.millrace.shaded.kafka.common.message.SaslHandshakeResponseData;
 import io.millrace.shaded.kafka.common.message.SyncGroupRequestData;
+import io.millrace.shaded.kafka.common.message.SyncGroupResponseData;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.millrace.shaded.kafka.common.protocol.ApiMessage;
 import io.millrace.shaded.kafka.common.protocol.Errors;
@@ -50,6 +52,8 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -70,7 +74,7 @@ class KafkaConnectionTest {
         server.calls.forEach(EmbeddedKafkaServer.Call::succeed);
         server.run(client);
         assertThat(server.unwrittenResponses).isZero();
-        assertThat(server.queues.backlog().usage().used()).isZero();
+        assertThat(chargedBytes()).isZero();
         assertThat(server.registry.receiveMemory().bytes()).isZero();
         client.finishAndReleaseAll();
     }
@@ -174,10 +178,83 @@ class KafkaConnectionTest {
     @Test
     void largeRequestIsChargedUntilItsResponseIsWritten() {
         send(encode(metadata(10_000), 1, 1));
-        assertThat(server.registry.receiveMemory().bytes()).isGreaterThan(300_000);
+        assertThat(chargedBytes()).isGreaterThan(1_000_000);
 
         succeed(0);
-        assertThat(server.registry.receiveMemory().bytes()).isZero();
+        assertThat(chargedBytes()).isZero();
+    }
+
+    @Test
+    void requestStaysChargedAfterADisconnectUntilItsHandlerCompletes() {
+        send(encode(metadata(10_000), 1, 1));
+        var unused = client.close();
+        server.run(client);
+        assertThat(chargedBytes()).isGreaterThan(1_000_000);
+
+        succeed(0);
+        assertThat(chargedBytes()).isZero();
+    }
+
+    @Test
+    void requestWhoseFieldsDoNotFitNeverReachesItsHandler() {
+        send(encode(metadata(100_000), 1, 1));
+
+        assertThat(server.calls).isEmpty();
+        assertThat(receive(MetadataResponseData.class, ApiKeys.METADATA, 1, 1).topics())
+                .allMatch(topic -> topic.errorCode() == Errors.INVALID_REQUEST.code());
+    }
+
+    @Test
+    void groupRequestThatFindsTheMemoryUsedUpGetsAnErrorThatConsumersRetry() {
+        var assignment = new SyncGroupRequestData.SyncGroupRequestAssignment().setMemberId("member");
+        var sync = new SyncGroupRequestData().setAssignments(Collections.nCopies(1_000, assignment));
+        List<RequestBudget.Charge> others = new ArrayList<>();
+        for (int tenant = 0; tenant < 3; tenant++) {
+            others.add(server.queues.budget().acquire("other-" + tenant, (MEMORY_BYTES / 4 * 3) >> (2 * tenant)));
+        }
+
+        send(encode(sync, 3, 1));
+        others.forEach(RequestBudget.Charge::close);
+
+        assertThat(receive(SyncGroupResponseData.class, ApiKeys.SYNC_GROUP, 3, 1)
+                        .errorCode())
+                .isEqualTo(Errors.NOT_COORDINATOR.code());
+    }
+
+    @Test
+    void stringsOfAProduceAreCharged() {
+        send(encode(produce(1, 1).setTransactionalId("t".repeat(30_000)), 9, 1));
+
+        assertThat(chargedBytes()).isGreaterThan(60_000);
+    }
+
+    @Test
+    void resultsOfEntriesAreChargedAsTheyComplete() {
+        send(encode(metadata(1), 1, 1));
+        var large = new MetadataResponseData.MetadataResponseTopic().setName("t".repeat(30_000));
+        AtomicInteger started = new AtomicInteger();
+
+        var results = KafkaCalls.each(
+                server.calls.get(0).request(), IntStream.range(0, 10_000).boxed(), (key, caller) -> {
+                    started.incrementAndGet();
+                    return CompletableFuture.completedFuture(large);
+                });
+
+        assertThat(results).isCompletedExceptionally();
+        assertThat(started).hasValue(KafkaCalls.IN_FLIGHT_MAX);
+    }
+
+    @Test
+    void responseThatRepeatsAStringIsChargedBeforeItIsAllocated() {
+        var topic = new MetadataResponseData.MetadataResponseTopic().setName("t".repeat(30_000));
+        var response = new MetadataResponseData();
+        IntStream.range(0, 60_000).forEach(i -> response.topics().add(topic.duplicate()));
+        send(encode(metadata(1), 1, 1));
+
+        server.calls.get(0).response().complete(response);
+        server.run(client);
+
+        assertClosed(CloseCause.MEMORY_LIMIT);
     }
 
     @Test
@@ -368,12 +445,18 @@ class KafkaConnectionTest {
     }
 
     @Test
-    void requestWaitsWhileTheSharedQueueIsFull() {
-        server.queues.backlog().tryAdd(Tenant.BROKER, 2L * MEMORY_BYTES);
-        send(encode(produce(1, 1), 9, 1));
+    void largeRequestWaitsWhileTheMemoryIsUsedUpButASmallOneDoesNot() {
+        List<RequestBudget.Charge> others = new ArrayList<>();
+        for (int tenant = 0; tenant < 8; tenant++) {
+            others.add(server.queues.budget().acquire("other-" + tenant, (MEMORY_BYTES / 4 * 3) >> (2 * tenant)));
+        }
+        send(encode(metadata(1), 1, 1));
+        succeed(0);
+        server.calls.clear();
+        send(encode(produce(1, 100_000), 9, 2));
         assertThat(server.calls).isEmpty();
 
-        server.queues.backlog().remove(Tenant.BROKER, 2L * MEMORY_BYTES);
+        others.forEach(RequestBudget.Charge::close);
         client.elapse(Duration.ofSeconds(1));
         server.run(client);
         assertThat(server.calls).hasSize(1);
@@ -531,6 +614,10 @@ class KafkaConnectionTest {
         client.finishAndReleaseAll();
         server = new EmbeddedKafkaServer(authenticator);
         client = server.connect();
+    }
+
+    private long chargedBytes() {
+        return server.queues.budget().usage().used();
     }
 
     private void send(byte[]... frames) {

@@ -57,7 +57,7 @@ class KafkaProtocolFuzzTest {
         assertThat(client.isOpen()).isFalse();
         assertThat(server.registry.closeCount(CloseCause.INTERNAL_ERROR)).isZero();
         assertThat(server.unwrittenResponses).isZero();
-        assertThat(server.queues.backlog().usage().used()).isZero();
+        assertThat(server.queues.budget().usage().used()).isZero();
         assertThat(server.registry.receiveMemory().bytes()).isZero();
         client.finishAndReleaseAll();
     }

@@ -16,6 +16,7 @@ import io.millrace.client.admin.StopCheck;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.common.HostPort;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.v1.Broker;
 import io.millrace.protocol.v1.BrokerSetting;
 import io.millrace.protocol.v1.BrokerState;
@@ -86,7 +87,8 @@ final class AdminResponses {
                 new TreeMap<>(topic.getSettingsMap()),
                 partitions,
                 topic.getWarningsList(),
-                Optional.of(remoteUrl).filter(url -> !url.isEmpty()));
+                Optional.of(remoteUrl).filter(url -> !url.isEmpty()),
+                Optional.of(topic.getOwner()).filter(owner -> !owner.isEmpty()).map(Principal::ofOwner));
     }
 
     private static TopicDescription.RemoteLogDescription remoteLog(RemoteLogState state) {

@@ -36,6 +36,7 @@ import io.millrace.client.internal.util.Durations;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
@@ -122,6 +123,7 @@ public final class DefaultAdmin implements Admin {
                 .setReplicationFactor(newTopic.replicationFactor())
                 .addAllAssignment(assignment(newTopic.assignment()))
                 .putAllSettings(newTopic.configs())
+                .setOwner(newTopic.owner().map(Principal::toString).orElse(""))
                 .setLeaderWaitMillis(millis(leaderWait))
                 .build();
         Topic topic = change(AdminServiceGrpc.getCreateTopicMethod(), request).getTopic();
@@ -185,6 +187,7 @@ public final class DefaultAdmin implements Admin {
         AlterTopicRequest request = AlterTopicRequest.newBuilder()
                 .setName(change.name())
                 .putAllSettings(change.configs())
+                .setOwner(change.owner().map(Principal::toString).orElse(""))
                 .addAllResetSettings(change.resetConfigs())
                 .setPartitions(change.partitions())
                 .addAllAssignment(assignment(change.assignment()))

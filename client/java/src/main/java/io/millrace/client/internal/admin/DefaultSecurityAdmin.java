@@ -2,6 +2,7 @@ package io.millrace.client.internal.admin;
 
 import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.SecurityAdmin;
+import io.millrace.client.admin.UsageReport;
 import io.millrace.client.admin.UserListing;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
@@ -28,7 +29,9 @@ import io.millrace.protocol.v1.GetIdentityResponse;
 import io.millrace.protocol.v1.ListAclsRequest;
 import io.millrace.protocol.v1.ListQuotasRequest;
 import io.millrace.protocol.v1.ListRevokedCertificatesRequest;
+import io.millrace.protocol.v1.ListUsageRequest;
 import io.millrace.protocol.v1.ListUsersRequest;
+import io.millrace.protocol.v1.OwnerUsage;
 import io.millrace.protocol.v1.RevokeCertificateRequest;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.UnrevokeCertificateRequest;
@@ -37,6 +40,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Stream;
@@ -164,6 +168,24 @@ public final class DefaultSecurityAdmin implements SecurityAdmin {
         Stream.concat(listed.getQuotasList().stream(), listed.getClientQuotasList().stream())
                 .forEach(it -> quotas.put(QuotaConversions.entity(it), QuotaConversions.limits(it)));
         return Collections.unmodifiableSortedMap(quotas);
+    }
+
+    @Override
+    public UsageReport usage() {
+        var listed = read(SecurityServiceGrpc.getListUsageMethod(), ListUsageRequest.getDefaultInstance());
+        return new UsageReport(
+                listed.getBrokerId(),
+                listed.getOwnersList().stream().map(DefaultSecurityAdmin::owner).toList());
+    }
+
+    private static UsageReport.Owner owner(OwnerUsage usage) {
+        return new UsageReport.Owner(
+                Principal.ofOwner(usage.getPrincipal()),
+                usage.getStoredBytes(),
+                usage.hasStorageQuotaBytes() ? OptionalLong.of(usage.getStorageQuotaBytes()) : OptionalLong.empty(),
+                usage.getCapacitiesList().stream()
+                        .map(share -> new UsageReport.Share(share.getName(), share.getUsed(), share.getFairShare()))
+                        .toList());
     }
 
     @Override

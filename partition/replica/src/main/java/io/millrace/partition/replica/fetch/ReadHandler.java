@@ -479,7 +479,7 @@ public final class ReadHandler {
     private PartitionReply remoteFailure(long requestId, long offset, boolean damaged, String problem) {
         REMOTE_FAILURES.warn("{} cannot read its remote log: {}", id, problem);
         load.remoteFailures().add(new RemoteReadFailures.Failure(offset, damaged, problem));
-        return new PartitionReply.RemoteReadFailed(requestId, damaged, problem);
+        return new PartitionReply.RemoteReadFailed(requestId, damaged, problem, replica.localStartOffset());
     }
 
     private void onRemoteBatches(Fetch fetch, RemoteLog.Batches read) {

@@ -1,5 +1,6 @@
 package io.millrace.partition.replica.produce;
 
+import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.partition.producer.ContentHash;
 import io.millrace.partition.producer.Digest;
 import io.millrace.partition.producer.DuplicateRecord;
@@ -34,6 +35,8 @@ public final class WriteAdmission {
     private final boolean byContent;
     private final Supplier<ProducerState> producerState;
     private final LongSupplier wallClockMillis;
+    private final ProducerMemory.Account memory;
+    private final boolean isInternal;
 
     private final List<ContentHash> hashes = new ArrayList<>();
     private final List<Digest.SequencedBatch> batches = new ArrayList<>();
@@ -53,12 +56,18 @@ public final class WriteAdmission {
      * @param byContent whether records are deduplicated by content; if not, no digests are produced
      * @param producerExpiryMillis the minimum time that producer state is retained; read on every use
      * @param producerState the producer state; read only once it is fully loaded
+     * @param isInternal whether the topic is internal. Its writes are never refused for lack of memory, because those
+     *     of a coordinator form a chain, in which a queued write must not fail alone.
      */
     public WriteAdmission(
             boolean byContent,
             LongSupplier producerExpiryMillis,
             Supplier<ProducerState> producerState,
-            LongSupplier wallClockMillis) {
+            LongSupplier wallClockMillis,
+            ProducerMemory.Account memory,
+            boolean isInternal) {
+        this.memory = memory;
+        this.isInternal = isInternal;
         this.producerExpiryMillis = producerExpiryMillis;
         this.byContent = byContent;
         this.producerState = producerState;
@@ -74,9 +83,7 @@ public final class WriteAdmission {
                     ? new WriteVerdict.Append(nextOffset, List.of())
                     : new WriteVerdict.ImportRefused();
         }
-        if (!refused.isEmpty()
-                && !first.isControl()
-                && !Collections.disjoint(refused, producerState.get().growthBy(batch, first.isTransactional()))) {
+        if (!first.isControl() && lacksMemory(batch, first.isTransactional(), request.recordCount())) {
             return new WriteVerdict.Rejected(SequenceVerdict.StateFull.STATE_FULL);
         }
         numbered |= first.hasProducer();
@@ -97,13 +104,29 @@ public final class WriteAdmission {
         if (byContent && verdict instanceof WriteVerdict.Append append) {
             digestStarted = true;
             addToDigest(batch, contents, append.duplicates(), nextOffset);
+            // Other partitions must see these hashes before they admit their own.
+            memory.setSize(
+                    producerState.get().retryBytes(),
+                    producerState.get().transactions().heapBytes());
         }
         return verdict;
     }
 
+    /** Returns whether the write would add state above the partition's share, or above the owner's hard limit. */
+    private boolean lacksMemory(Optional<ProducerBatch> batch, boolean isTransactional, int recordCount) {
+        long hashBytes = byContent && !isTransactional ? producerState.get().proposedBytes(recordCount) : 0;
+        boolean isAtHardLimit = !isInternal && !memory.mayGrowBy(hashBytes);
+        if ((refused.isEmpty() && !isAtHardLimit)
+                || batch.filter(producerState.get()::isKnownAndNotNext).isPresent()) {
+            return false;
+        }
+        Set<StateGrowth> growth = producerState.get().growthBy(batch, isTransactional);
+        return isAtHardLimit ? hashBytes > 0 || !growth.isEmpty() : !Collections.disjoint(refused, growth);
+    }
+
     /** Sets the kinds of write that are refused from now on, because a broker has no memory for their state. */
     public void refuse(Set<StateGrowth> kinds) {
-        refused = kinds;
+        refused = isInternal ? Set.of() : kinds;
     }
 
     boolean isMarkerWithoutRecords(Produce request) {

@@ -3,6 +3,7 @@ package io.millrace.partition.replica.recovery;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
+import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.producer.ProducerState;
@@ -12,6 +13,7 @@ import io.millrace.partition.producer.TransactionIndex;
 import io.millrace.partition.replica.PartitionActor;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.protocol.TopicName;
 import io.millrace.raft.log.LogClosedException;
 import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.cache.ReplicaLog;
@@ -22,6 +24,7 @@ import io.millrace.raft.runtime.RaftEvent;
 import io.millrace.raft.snapshot.Snapshot;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -39,7 +42,9 @@ public final class ProducerStateManager {
     /** Replaying less than this is faster than reading a snapshot. */
     private static final int REPLAY_BYTES_MIN = 8 << 10;
 
-    /** The completion of a disk operation. */
+    private static final Duration MEMORY_CHECK_INTERVAL = Duration.ofMillis(500);
+
+    /** The completion of a disk operation, or of a wait for memory. */
     public sealed interface Event extends ReplicaMessage {}
 
     /** The start of the log has been read, and no snapshot is being written. */
@@ -51,6 +56,9 @@ public final class ProducerStateManager {
 
     private record Read(int generation, @Nullable ReplayedEntries found, @Nullable Throwable failure)
             implements Event {}
+
+    /** It is time to check again whether a stored state of this size fits into memory. */
+    private record CheckMemory(int generation, long bytes) implements Event {}
 
     private record Saved(@Nullable Throwable failure) implements Event {}
 
@@ -73,6 +81,7 @@ public final class ProducerStateManager {
     /** The log bytes between snapshots, which roughly bounds the replay after a restart. */
     private final long snapshotBytes;
 
+    private final ProducerMemory.Account memory;
     private final Listener listener;
 
     /** This field and the next are null until the log is open. */
@@ -109,7 +118,9 @@ public final class ProducerStateManager {
             Optional<DedupBounds> bounds,
             Disk disk,
             long snapshotBytes,
+            ProducerMemory.Account memory,
             Listener listener) {
+        this.memory = memory;
         this.actor = actor;
         this.id = id;
         this.bounds = bounds;
@@ -236,6 +247,10 @@ public final class ProducerStateManager {
             if (read.generation() == generation) {
                 onRead(read);
             }
+        } else if (event instanceof CheckMemory check) {
+            if (check.generation() == generation) {
+                onCheckMemory(check);
+            }
         } else if (event instanceof Saved saved) {
             onSaved(saved);
         } else {
@@ -269,12 +284,38 @@ public final class ProducerStateManager {
             listener.onFailure("cannot open the log's directory: " + loaded.failure());
         } else if (snapshot.index() > state().lastIndexOnDisk()) {
             load(state().lastIndexOnDisk(), log().startSnapshot()); // the log was truncated in the meantime
+        } else if (!fitsIntoMemory(heapBytesOf(snapshot.state()))) {
+            actor.getLog().info("{} waits for producer_state_bytes before it loads its producer state", id);
+            checkMemoryLater(new CheckMemory(generation, heapBytesOf(snapshot.state())));
         } else {
             state().restore(snapshot.state(), snapshot.index());
             updatePeak();
             continueReplay();
             listener.onProgress();
         }
+    }
+
+    private void onCheckMemory(CheckMemory check) {
+        state().replayBufferedLater();
+        if (fitsIntoMemory(check.bytes())) {
+            load(state().lastIndexOnDisk(), log().startSnapshot());
+        } else {
+            checkMemoryLater(check);
+        }
+    }
+
+    private void checkMemoryLater(CheckMemory check) {
+        // This wait does not count as a use of the replica. The partitions that hold the memory should keep their
+        // slots, because they can evict producer state only while they run.
+        var unused = actor.scheduleOnce(MEMORY_CHECK_INTERVAL, actor.getSelf(), check);
+    }
+
+    private boolean fitsIntoMemory(long bytes) {
+        return TopicName.isInternal(id.topic()) || memory.mayLoad(bytes);
+    }
+
+    private static long heapBytesOf(ProducerState stored) {
+        return stored.retryBytes() + stored.transactions().heapBytes();
     }
 
     /** Reads the next range of committed entries that the state lacks. At most one read is in flight. */

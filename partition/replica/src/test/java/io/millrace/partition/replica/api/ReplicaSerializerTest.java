@@ -106,7 +106,7 @@ class ReplicaSerializerTest {
                 new PartitionReply.OutcomeUnknown(1),
                 new PartitionReply.DiskFull(2),
                 new PartitionReply.NotEnoughReplicas(2, 1, 3),
-                new PartitionReply.RemoteReadFailed(2, true, "missing"),
+                new PartitionReply.RemoteReadFailed(2, true, "missing", 7),
                 new PartitionReply.Fenced(2),
                 new PartitionReply.ProducerStateFull(2),
                 new PartitionCommand.SealPartition(

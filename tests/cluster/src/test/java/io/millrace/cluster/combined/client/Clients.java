@@ -5,7 +5,7 @@ import io.millrace.client.producer.BatchCompression;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.combined.model.Event;
 import io.millrace.cluster.combined.model.Event.Lookup;
-import io.millrace.cluster.combined.model.Event.Note;
+import io.millrace.cluster.combined.model.Event.QueueFull;
 import io.millrace.cluster.combined.model.Event.QueueScanned;
 import io.millrace.cluster.combined.model.Event.Read;
 import io.millrace.cluster.combined.model.History;
@@ -93,7 +93,7 @@ public final class Clients implements AutoCloseable {
             }
             var description = client.queueAdmin().describeGroup(group.name());
             if (description.memoryFull()) {
-                workload.history.add(new Note("the memory of " + group + " is full"));
+                workload.history.add(new QueueFull(group.name(), workload.plan.has(Feature.PRIORITIES)));
             }
             if (description.unscanned() == 0) {
                 workload.history.add(new QueueScanned(group.name(), since));

@@ -121,6 +121,9 @@ public sealed interface Event {
     /** A request that began at {@code since} found that a share group had scanned all its partitions to their ends. */
     record QueueScanned(String group, long since) implements Event {}
 
+    /** A share group has reported that its memory is full. */
+    record QueueFull(String group, boolean hasPriorities) implements Event {}
+
     /** A change that began at {@code since} has left a topic with exactly these settings of its own. */
     record Configured(String topic, long since, Map<String, String> settings, int partitions) implements Event {}
 

@@ -23,6 +23,7 @@ import io.millrace.cluster.combined.model.Event.Note;
 import io.millrace.cluster.combined.model.Event.Offsets;
 import io.millrace.cluster.combined.model.Event.Origin;
 import io.millrace.cluster.combined.model.Event.QueueCreated;
+import io.millrace.cluster.combined.model.Event.QueueFull;
 import io.millrace.cluster.combined.model.Event.QueueScanned;
 import io.millrace.cluster.combined.model.Event.Read;
 import io.millrace.cluster.combined.model.Event.Recovering;
@@ -335,6 +336,22 @@ class ModelTest {
         add(new QueueScanned("queue", now));
         LongStream.range(0, backlog).forEach(id -> settle(id, Action.ACKNOWLEDGE));
         assertBroken(backlog < QueueChecks.BACKLOG_MIN ? new Rule[] {Rule.FAIRNESS} : new Rule[0]);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void fullQueueMayDeliverOnlyEarlierJobsBeforeAHealthyOne(boolean othersAreEarlier) {
+        int others = QueueChecks.OVERTAKES_MAX + 1;
+        int healthy = othersAreEarlier ? others : 0;
+        add(new QueueCreated("queue", false, true, false, 1));
+        add(new Calm());
+        add(new QueueFull("queue", false));
+        LongStream.rangeClosed(0, others).forEach(id -> write(id, id == healthy ? "healthy" : "noisy"));
+        scan(LongStream.rangeClosed(0, others).toArray());
+        add(new QueueScanned("queue", now));
+        LongStream.rangeClosed(0, others).filter(id -> id != healthy).forEach(id -> settle(id, Action.ACKNOWLEDGE));
+        settle(healthy, Action.ACKNOWLEDGE);
+        assertBroken(othersAreEarlier ? new Rule[0] : new Rule[] {Rule.FAIRNESS});
     }
 
     @Test

@@ -6,6 +6,7 @@ import io.millrace.cluster.combined.model.Event.Confirmed;
 import io.millrace.cluster.combined.model.Event.DeadLetter;
 import io.millrace.cluster.combined.model.Event.Origin;
 import io.millrace.cluster.combined.model.Event.QueueCreated;
+import io.millrace.cluster.combined.model.Event.QueueFull;
 import io.millrace.cluster.combined.model.Event.QueueScanned;
 import io.millrace.cluster.combined.model.Event.Read;
 import io.millrace.cluster.combined.model.Event.Settled;
@@ -205,6 +206,12 @@ final class QueueChecks {
         view.current(QueueScanned.class).stream()
                 .filter(timed -> timed.event().group().equals(queue.group()))
                 .forEach(timed -> scanEndsByStart.put(timed.event().since(), timed.at()));
+        long fullAt = view.current(QueueFull.class).stream()
+                .filter(timed -> timed.event().group().equals(queue.group())
+                        && !timed.event().hasPriorities())
+                .mapToLong(Timed::at)
+                .min()
+                .orElse(Long.MAX_VALUE);
         Map<Position, Long> visibleAt = new HashMap<>();
         view.current(Read.class)
                 .forEach(timed -> visibleAt.putIfAbsent(timed.event().position(), timed.at()));
@@ -223,11 +230,16 @@ final class QueueChecks {
             if (backlogBefore(entry, Math.min(scan.getValue(), delivery.since())) >= BACKLOG_MIN) {
                 view.judged(Rule.FAIRNESS, queue.group());
             }
+            // When its memory is full, a group puts the tenants of a level into one lane for each partition. A job then
+            // waits for the earlier jobs in that lane, but later ones still must not overtake it. Priorities still
+            // hold.
+            boolean sharesLane = fullAt < timed.at();
             List<Read> meanwhile = settlements.stream()
                     .map(Timed::event)
                     .filter(other -> other.consumer() == timed.event().consumer())
                     .map(Settled::delivery)
                     .filter(other -> other.since() > scan.getValue() && other.since() < delivery.since())
+                    .filter(other -> !sharesLane || isHealthy(other) || follows(other.position(), delivery.position()))
                     .toList();
             long own = meanwhile.stream().filter(this::isHealthy).count();
             if (meanwhile.size() - own > OVERTAKES_MAX + OTHER_TENANTS * own) {
@@ -253,5 +265,9 @@ final class QueueChecks {
     private boolean isHealthy(Read read) {
         Timed<Write> write = log.writes.get(read.id());
         return write != null && write.event().content().healthy();
+    }
+
+    private static boolean follows(Position later, Position earlier) {
+        return later.start().equals(earlier.start()) && later.offset() > earlier.offset();
     }
 }

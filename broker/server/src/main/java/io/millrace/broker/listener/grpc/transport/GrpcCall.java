@@ -26,6 +26,7 @@ import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http2.Http2Exception;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.Http2Stream;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -52,6 +53,11 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
     /** A call retains its headers, and a tiny one takes several times its encoded size on the heap. */
     static final int HEADERS_MAX = 64;
 
+    /** The approximate heap size of a call that has not reached its service, without its headers. */
+    private static final int CALL_BYTES = 2 << 10;
+
+    private static final int HEADER_BYTES = 96;
+
     /** The state of a call whose request is still arriving. */
     private record Receiving(GrpcMethod method, HttpRequest request, MessageDeframer deframer) {}
 
@@ -74,6 +80,7 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
 
     private @Nullable Receiving receiving;
     private long receiveStartNanos;
+    private volatile long headerBytes;
 
     /** Invokes the handler. It is set while only the authentication is missing. */
     private @Nullable Consumer<Session> pendingInvocation;
@@ -139,6 +146,8 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
                     "metadata", "has " + headers.size() + " headers; the limit is " + HEADERS_MAX));
         } else if (!transport.admitCall(connection)) {
             fail(new RequestError.Overloaded("too many gRPC calls are open on this broker", options.callsMax()));
+        } else if (!chargeHeaders(headers)) {
+            onEvicted();
         } else {
             HttpRequest request = route.template().addHeaders(GrpcHeaders.metadataOf(headers));
             GrpcMethod method = route.method();
@@ -158,6 +167,16 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
                 proceedAs(Session.ANONYMOUS);
             }
         }
+    }
+
+    /** A call counts as received bytes until its service charges it, which needs an authenticated caller. */
+    private boolean chargeHeaders(Http2Headers headers) {
+        long bytes = CALL_BYTES;
+        for (Map.Entry<CharSequence, CharSequence> header : headers) {
+            bytes += HEADER_BYTES + header.getKey().length() + header.getValue().length();
+        }
+        headerBytes = bytes;
+        return account.charge(bytes);
     }
 
     @Override
@@ -409,6 +428,9 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
     private void invoke(GrpcMethod method, RequestContext caller, HttpRequest request, Supplier<RequestEntity> entity) {
         if (ended.isDone()) {
             return;
+        }
+        if (method.requiresAuthentication()) {
+            account.release(headerBytes);
         }
         try {
             Tenant tenant = Tenant.current();

@@ -106,8 +106,8 @@ final class ConfigHandlers {
                 .run(
                         resources,
                         (resource, context) -> configsOf(resource, context)
-                                .thenApply(all ->
-                                        described(resource, EntryError.NONE).setConfigs(selected(all, resource, data))),
+                                .thenApply(all -> request.keep(described(resource, EntryError.NONE)
+                                        .setConfigs(selected(all, resource, data)))),
                         ConfigHandlers::described)
                 .thenApply(results -> new DescribeConfigsResponseData().setResults(results));
     }

@@ -29,7 +29,10 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** The handlers of DescribeClientQuotas and AlterClientQuotas (KIP-546). There are no quotas by IP address. */
+/**
+ * The handlers of DescribeClientQuotas and AlterClientQuotas (KIP-546). There are no quotas by IP address. Kafka has no
+ * keys for the limits on connections and storage, so these requests neither show nor change them.
+ */
 final class QuotaHandlers {
     private static final String PRODUCE_RATE = "producer_byte_rate";
     private static final String FETCH_RATE = "consumer_byte_rate";

@@ -1,9 +1,11 @@
 package io.millrace.broker.listener.kafka.admin;
 
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
+import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.node.config.LiveSettings;
+import io.millrace.node.error.ApiException;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.error.TopicError;
 import io.millrace.protocol.security.Operation;
@@ -99,12 +101,23 @@ final class TopicHandlers {
                             return new MutationQuota(apis.quotas(), request, 6)
                                     .run(free ? 0 : partitionCount(topic), () -> apis.admin()
                                             .createTopic(creation, data.validateOnly(), context))
-                                    .thenApply(response ->
-                                            created(creation, response.getTopic(), data.validateOnly(), context));
+                                    .thenApply(response -> kept(
+                                            created(creation, response.getTopic(), data.validateOnly(), context),
+                                            request));
                         },
                         (topic, error) -> notCreated(topic.name(), error, duplicates, request))
                 .thenApply(results -> new CreateTopicsResponseData()
                         .setTopics(new CreatableTopicResultCollection(results.iterator())));
+    }
+
+    /** The topic exists by now, so a result that does not fit only loses its settings. */
+    private static CreatableTopicResult kept(CreatableTopicResult result, KafkaRequest request) {
+        try {
+            return request.keep(result);
+        } catch (ApiException full) {
+            return result.setConfigs(List.of())
+                    .setTopicConfigErrorCode(KafkaErrors.of(full.error()).code());
+        }
     }
 
     /** As in Kafka, a large request returns when its changes are committed. Its elections could outlast its timeout. */

@@ -95,6 +95,9 @@ final class ProduceHandler {
     CompletionStage<ProduceResponseData> produce(ProduceRequestData data, KafkaRequest request) {
         Writes writes = new Writes(data, request);
         TaskBatch.run(() -> data.topicData().forEach(writes::start));
+        // The accepted batches now count against client.pending-bytes. Refused batches stay charged to the request,
+        // because all batches share one frame, which is still in memory.
+        request.memory().release(writes.acceptedBytes);
         return CompletableFuture.allOf(writes.started.toArray(CompletableFuture<?>[]::new))
                 .thenApply(done -> writes.respond());
     }
@@ -109,6 +112,7 @@ final class ProduceHandler {
         private final AtomicInteger waitedMillis = new AtomicInteger();
         private final List<CompletableFuture<Void>> started = new ArrayList<>();
         private long startedBytes;
+        private long acceptedBytes;
 
         Writes(ProduceRequestData data, KafkaRequest request) {
             this.request = request;
@@ -160,9 +164,11 @@ final class ProduceHandler {
                 result.setErrorCode(refusal.code());
                 return;
             }
-            started.add(api.produceAsLeader(
+            var outcome = api.produceAsLeader(
                             write, topic, result.index(), batches, transaction.filter(named -> transactional))
-                    .thenAccept(written -> {
+                    .toCompletableFuture();
+            acceptedBytes += outcome.isDone() ? 0 : batches.size();
+            started.add(outcome.thenAccept(written -> {
                         result.setBaseOffset(baseOffset(written.response()))
                                 .setLogStartOffset(reads.logStartOffset(topic, result.index()))
                                 .setLogAppendTimeMs(written.logAppendTimeMillis());

@@ -37,7 +37,8 @@ public final class KafkaCalls {
 
     /**
      * Makes a call for each key, at most {@link #IN_FLIGHT_MAX} at a time, and returns the results in the same order.
-     * The calls that have to wait share one deadline, and do not start after a disconnect.
+     * The calls that have to wait share one deadline, and do not start after a disconnect. The stage fails if the
+     * results do not fit into the memory for requests.
      */
     public static <K, R> CompletionStage<List<R>> each(
             KafkaRequest request, Stream<K> keys, BiFunction<K, RequestContext, CompletionStage<R>> call) {
@@ -57,7 +58,9 @@ public final class KafkaCalls {
                 RequestContext context =
                         calls.isEmpty() ? caller : caller.withTimeoutMillis(Math.max(1, remainingMillis));
                 List<CompletableFuture<R>> started = part.stream()
-                        .map(key -> call.apply(key, context).toCompletableFuture())
+                        .map(key -> call.apply(key, context)
+                                .thenApply(request::keep)
+                                .toCompletableFuture())
                         .toList();
                 calls.addAll(started);
                 return CompletableFuture.allOf(started.toArray(CompletableFuture<?>[]::new));

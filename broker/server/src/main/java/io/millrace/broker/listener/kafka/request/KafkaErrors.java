@@ -75,8 +75,12 @@ public final class KafkaErrors {
             case UNKNOWN_ROUTE, ROUTE_ALREADY_EXISTS, SCHEMA_ERROR -> Errors.INVALID_REQUEST;
             case UNKNOWN_USER -> Errors.RESOURCE_NOT_FOUND;
             case USER_ALREADY_EXISTS -> Errors.DUPLICATE_RESOURCE;
-            case LAST_SUPER_USER, NOT_PRIMARY, ROLE_CHANGED, POLICY_VIOLATION, TOO_MANY_GROUPS ->
-                Errors.POLICY_VIOLATION;
+            case LAST_SUPER_USER,
+                    NOT_PRIMARY,
+                    ROLE_CHANGED,
+                    POLICY_VIOLATION,
+                    STORAGE_QUOTA_EXCEEDED,
+                    TOO_MANY_GROUPS -> Errors.POLICY_VIOLATION;
             case REMOTE_OBJECT_DAMAGED -> Errors.UNKNOWN_SERVER_ERROR;
             case INTERNAL_ERROR, ERROR_REASON_UNSPECIFIED, UNRECOGNIZED -> Errors.UNKNOWN_SERVER_ERROR;
         };

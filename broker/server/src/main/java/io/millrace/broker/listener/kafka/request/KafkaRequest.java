@@ -2,10 +2,13 @@ package io.millrace.broker.listener.kafka.request;
 
 import io.millrace.node.error.ApiError;
 import io.millrace.requests.fetch.ReadContext;
+import io.millrace.requests.memory.RequestBudget;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.produce.WriteContext;
 import io.millrace.requests.request.RequestContext;
 import io.millrace.shaded.kafka.common.message.RequestHeaderData;
+import io.millrace.shaded.kafka.common.protocol.Message;
+import io.millrace.shaded.kafka.common.protocol.ObjectSerializationCache;
 import java.net.InetSocketAddress;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -21,8 +24,11 @@ public final class KafkaRequest {
     /** An entry of a few bytes can have a message of a thousand, so further entries get only their error code. */
     public static final int ERROR_MESSAGES_MAX = 1_000;
 
+    private static final int SMALL_RESULT_BYTES = 64;
+
     private final RequestHeaderData header;
     private final ConnectionResources resources;
+    private final RequestBudget.Charge memory;
     private final Function<Throwable, ApiError> errors;
     private final Consumer<String> closer;
     private final CompletableFuture<Void> written = new CompletableFuture<>();
@@ -39,10 +45,12 @@ public final class KafkaRequest {
     public KafkaRequest(
             RequestHeaderData header,
             ConnectionResources resources,
+            RequestBudget.Charge memory,
             Function<Throwable, ApiError> errors,
             Consumer<String> closer) {
         this.header = header;
         this.resources = resources;
+        this.memory = memory;
         this.errors = errors;
         this.closer = closer;
     }
@@ -85,6 +93,27 @@ public final class KafkaRequest {
     /** Returns the account of {@link #reads}, which a disconnect closes. */
     public ResponseMemoryPool.Account responseMemory() {
         return resources.responseMemory();
+    }
+
+    /** Returns the charge for this request, to which a handler adds what the request's size does not bound. */
+    public RequestBudget.Charge memory() {
+        return memory;
+    }
+
+    /**
+     * Charges the result of one entry, if it is a part of the response. A few bytes can ask for a large result.
+     *
+     * @throws io.millrace.node.error.ApiException if it does not fit, in which case the caller must drop it
+     */
+    public <R> R keep(R result) {
+        if (result instanceof Message part) {
+            // The objects take about twice their encoded size. The request's fields have paid for a small result.
+            int encodedBytes = part.size(new ObjectSerializationCache(), version());
+            if (encodedBytes > SMALL_RESULT_BYTES) {
+                memory.acquire(2L * encodedBytes);
+            }
+        }
+        return result;
     }
 
     /** Returns whether the connection has closed, so that further work on this request is useless. */

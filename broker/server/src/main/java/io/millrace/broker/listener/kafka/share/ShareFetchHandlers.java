@@ -56,6 +56,9 @@ final class ShareFetchHandlers {
     /** The coordinator ends a wait without leases, and another member may then be faster. */
     private static final int ATTEMPTS_MAX = 3;
 
+    /** The approximate heap size of one partition's result. */
+    private static final int RESULT_BYTES = 192;
+
     private final Apis apis;
     private final ShareSessionCache sessions;
     private final TopicIds ids;
@@ -169,9 +172,14 @@ final class ShareFetchHandlers {
             // A fetch that renews leases (KIP-1222) or closes the session only carries acknowledgements.
             boolean wantsRecords =
                     data.shareSessionEpoch() != ShareSession.CLOSE_EPOCH && !data.isRenewAck() && data.maxRecords() > 0;
+            // A request of a few bytes can get a result for each partition of its session. Without that memory, it only
+            // acknowledges, and the client fetches again.
+            boolean mayAcquire =
+                    wantsRecords && request.memory().tryAdd((long) session.partitions.size() * RESULT_BYTES);
             CompletionStage<Void> done = wantsRecords
-                    ? settle().thenCompose(
-                                    settled -> acquire(data, Math.min(data.maxWaitMs(), WAIT_MILLIS_MAX), ATTEMPTS_MAX))
+                    ? settle().thenCompose(settled -> mayAcquire
+                            ? acquire(data, Math.min(data.maxWaitMs(), WAIT_MILLIS_MAX), ATTEMPTS_MAX)
+                            : backOff(data))
                     : settle();
             return done.thenApply(unused -> {
                 var response = new ShareFetchResponseData().setAcquisitionLockTimeoutMs(session.leaseMillis);

@@ -1,6 +1,7 @@
 package io.millrace.broker.listener.kafka.share;
 
 import io.millrace.broker.listener.kafka.group.GroupCalls;
+import io.millrace.broker.listener.kafka.request.ConnectionState;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
@@ -8,12 +9,14 @@ import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.node.error.RequestError;
 import io.millrace.requests.Apis;
 import io.millrace.requests.group.GroupRequestValidator;
+import io.millrace.requests.memory.StateAllowance;
 import io.millrace.requests.share.ShareSubscriber;
 import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatRequestData;
 import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatResponseData;
 import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatResponseData.Assignment;
 import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatResponseData.TopicPartitions;
 import io.millrace.shaded.kafka.common.protocol.Errors;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -34,6 +37,14 @@ final class ShareHeartbeatHandler {
 
     /** The last successful heartbeat of a connection. Later heartbeats omit the topics and the rack unless they change. */
     private record LastHeartbeat(ShareSubscriber subscriber, String rack, Map<Long, Integer> partitionCounts) {}
+
+    /** The memory of a connection's last subscription. */
+    private record SubscriptionMemory(StateAllowance allowance) implements ConnectionState.CloseListener {
+        @Override
+        public void onClosed() {
+            allowance.close();
+        }
+    }
 
     private final Apis apis;
     private final TopicIds ids;
@@ -60,7 +71,7 @@ final class ShareHeartbeatHandler {
     /** The member keeps its leases, because its last acknowledgements may arrive later, on another connection. */
     private CompletionStage<ShareGroupHeartbeatResponseData> leave(
             ShareGroupHeartbeatRequestData data, KafkaRequest request) {
-        request.connectionState().remove(LastHeartbeat.class);
+        replaceSubscription(0, request);
         return apis.queues()
                 .shares()
                 .leave(data.groupId(), data.memberId(), true, request.context())
@@ -85,12 +96,10 @@ final class ShareHeartbeatHandler {
                 .orElse(null);
         String rack = Objects.requireNonNullElse(data.rackId(), last == null ? "" : last.rack());
         if (data.subscribedTopicNames() != null) {
+            List<String> topics = GroupRequestValidator.subscribable(data.subscribedTopicNames());
+            replaceSubscription(StateAllowance.heapBytesOf(topics), request);
             return subscribe(
-                    new ShareSubscriber(
-                            data.groupId(),
-                            data.memberId(),
-                            request.clientId(),
-                            GroupRequestValidator.subscribable(data.subscribedTopicNames())),
+                    new ShareSubscriber(data.groupId(), data.memberId(), request.clientId(), topics),
                     rack,
                     null,
                     request);
@@ -102,6 +111,17 @@ final class ShareHeartbeatHandler {
                     .setErrorMessage("The member has not sent its topics on this connection. Join again."));
         }
         return subscribe(last.subscriber(), rack, last.partitionCounts(), request);
+    }
+
+    /** Forgets the connection's subscription, and charges the next one. If that does not fit, nothing changes. */
+    private static void replaceSubscription(long bytes, KafkaRequest request) {
+        SubscriptionMemory memory = request.connectionState().get(SubscriptionMemory.class);
+        if (memory == null) {
+            memory = new SubscriptionMemory(request.responseMemory().newAllowance());
+            request.connectionState().put(memory);
+        }
+        memory.allowance().resize(bytes);
+        request.connectionState().remove(LastHeartbeat.class);
     }
 
     /** Returns the assignment unless it equals {@code assigned}, which the member already has. */

@@ -46,11 +46,6 @@ final class TransactionAdminHandlers {
             TransactionState.TRANSACTION_STATE_PREPARE_ABORT, "PrepareAbort",
             TransactionState.TRANSACTION_STATE_COMPLETE_COMMIT, "CompleteCommit",
             TransactionState.TRANSACTION_STATE_COMPLETE_ABORT, "CompleteAbort");
-    private static final Set<TransactionState> UNFINISHED = Set.of(
-            TransactionState.TRANSACTION_STATE_ONGOING,
-            TransactionState.TRANSACTION_STATE_PREPARE_COMMIT,
-            TransactionState.TRANSACTION_STATE_PREPARE_ABORT);
-
     /** States of Kafka that never occur here. */
     private static final Set<String> UNUSED_STATES = Set.of("Dead", "PrepareEpochFence");
 
@@ -126,9 +121,7 @@ final class TransactionAdminHandlers {
                 .setProducerEpoch((short) transaction.getProducerEpoch())
                 .setTransactionTimeoutMs(transaction.getTimeoutMillis())
                 .setTransactionStartTimeMs(
-                        UNFINISHED.contains(transaction.getState())
-                                ? System.currentTimeMillis() - transaction.getOpenMillis()
-                                : ABSENT);
+                        transaction.getStartTimeMillis() == 0 ? ABSENT : transaction.getStartTimeMillis());
         Map<String, TopicData> topics = new LinkedHashMap<>();
         for (TransactionPartition partition : transaction.getPartitionsList()) {
             topics.computeIfAbsent(partition.getTopic(), name -> new TopicData().setTopic(name))
@@ -168,7 +161,7 @@ final class TransactionAdminHandlers {
                 all -> response.setTransactionStates(all.stream()
                         .filter(one -> states.isEmpty() || states.contains(STATE_NAMES.get(one.getState())))
                         .filter(one -> producers.isEmpty() || producers.contains(one.getProducerId()))
-                        .filter(one -> one.getOpenMillis() > data.durationFilter())
+                        .filter(one -> matchesDuration(one, data.durationFilter()))
                         .filter(one -> ids.get().test(one.getTransactionalId()))
                         .map(one -> new ListTransactionsResponseData.TransactionState()
                                 .setTransactionalId(one.getTransactionalId())
@@ -181,5 +174,13 @@ final class TransactionAdminHandlers {
                             (code == Errors.COORDINATOR_NOT_AVAILABLE ? Errors.COORDINATOR_LOAD_IN_PROGRESS : code)
                                     .code());
                 });
+    }
+
+    /**
+     * Applies the duration filter (KIP-994), which a negative value turns off. As in Kafka, the duration continues to
+     * grow after a transaction is complete, and an id without a transaction counts as running since 1970.
+     */
+    private static boolean matchesDuration(TransactionDescription transaction, long filterMillis) {
+        return filterMillis < 0 || System.currentTimeMillis() - transaction.getStartTimeMillis() > filterMillis;
     }
 }

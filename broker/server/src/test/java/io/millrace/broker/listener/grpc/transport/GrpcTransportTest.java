@@ -207,7 +207,7 @@ class GrpcTransportTest {
     void declaredLengthCostsNoMemory() {
         client.data(client.open(UNARY), message(0, MESSAGE_BYTES_MAX, new byte[10]));
 
-        assertThat(port.receiveBytes()).isBetween(10L, 20L);
+        assertThat(port.receiveBytes()).as("the call and its headers").isBetween(2_000L, 4_000L);
     }
 
     @Test

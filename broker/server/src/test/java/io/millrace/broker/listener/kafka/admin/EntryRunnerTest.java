@@ -6,6 +6,7 @@ import io.millrace.broker.listener.kafka.request.ConnectionResources;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.node.error.TopicError;
+import io.millrace.requests.memory.RequestBudget;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.request.ConnectionId;
 import io.millrace.requests.request.ExceptionMapper;
@@ -37,6 +38,7 @@ class EntryRunnerTest {
                             },
                             new ResponseMemoryPool(() -> 1)),
                     RequestContext.anonymous(ConnectionId.UNKNOWN)),
+            new RequestBudget(1 << 20).open("tenant"),
             new ExceptionMapper(reason -> {})::toApiError,
             reason -> {});
 

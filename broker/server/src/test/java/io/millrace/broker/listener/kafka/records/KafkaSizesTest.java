@@ -55,7 +55,8 @@ class KafkaSizesTest {
                 directory, Map.of("millrace.max-request-size", "32 MiB", "millrace.max-decompressed-size", "32 MiB"))) {
             oldTopic = createTopic(before, 2, 1, Map.of("max.message.bytes", "30000000"));
         }
-        broker = TestBroker.start(directory, Map.of());
+        // Admitted writes can wait for a slow disk, and that must not fail the test of the receive memory.
+        broker = TestBroker.start(directory, Map.of("millrace.client.pending-bytes", "128 MiB"));
     }
 
     @AfterAll
@@ -87,7 +88,7 @@ class KafkaSizesTest {
                         .putSettings("segment.ms", "600000")
                         .build());
 
-        assertThat(write(oldTopic, 1, new byte[20_000_000])).containsOnly(Errors.MESSAGE_TOO_LARGE);
+        assertThat(write(oldTopic, 1, new byte[18_000_000])).containsOnly(Errors.MESSAGE_TOO_LARGE);
         assertThat(write(oldTopic, 2, batch("x".repeat(3 * MIB)))).containsOnly(Errors.NONE);
         assertThat(read(fetch(oldTopic, at(1, 0), at(0, 0))))
                 .map(it -> batches(it).size())

@@ -29,6 +29,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Properties;
+import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
@@ -387,5 +388,31 @@ class ShareGroupProtocolTest {
                     .containsExactly(topic);
             assertThat(client.call(next, 1, response).assignment()).isNull();
         }
+    }
+
+    @Test
+    void subscriptionIsChargedUntilItsConnectionEnds() throws Exception {
+        var join = new ShareGroupHeartbeatRequestData()
+                .setGroupId("many-topics")
+                .setMemberId("member")
+                .setSubscribedTopicNames(
+                        IntStream.range(0, 50_000).mapToObj(i -> "t" + i).toList());
+        try (var client = new KafkaTestClient(broker.clientPort())) {
+            assertThat(client.call(join, 1, ShareGroupHeartbeatResponseData.class)
+                            .errorCode())
+                    .isZero();
+            assertThat(connectionBytes()).isGreaterThan(5_000_000);
+        }
+        Await.until("the subscription is released", () -> connectionBytes() < 1_000_000);
+    }
+
+    private static double connectionBytes() throws Exception {
+        String series = "millrace_capacity_used{capacity=\"connection_bytes\"} ";
+        return broker.http("/metrics")
+                .body()
+                .lines()
+                .filter(line -> line.startsWith(series))
+                .mapToDouble(line -> Double.parseDouble(line.substring(series.length())))
+                .sum();
     }
 }

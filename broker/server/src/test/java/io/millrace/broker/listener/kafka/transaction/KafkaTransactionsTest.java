@@ -31,6 +31,7 @@ import io.millrace.shaded.kafka.common.message.TxnOffsetCommitResponseData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import io.millrace.shaded.kafka.common.record.internal.MemoryRecords;
 import io.millrace.shaded.kafka.common.record.internal.SimpleRecord;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -224,11 +225,30 @@ class KafkaTransactionsTest {
             assertThat(list(new ListTransactionsOptions().filterStates(Set.of(TransactionState.EMPTY))))
                     .doesNotContain(name);
             assertThat(list(new ListTransactionsOptions().filterOnDuration(3_600_000)))
-                    .isEmpty();
+                    .doesNotContain(name);
         }
         assertThatThrownBy(() ->
                         admin.describeTransactions(List.of("unused")).all().get())
                 .hasCauseInstanceOf(TransactionalIdNotFoundException.class);
+    }
+
+    @Test
+    void durationFilterCountsFromTheStartOfACompletedTransaction() throws Exception {
+        var olderThanAnHour = new ListTransactionsOptions().filterOnDuration(3_600_000);
+        try (var producer = transactionalProducer()) {
+            assertThat(list(olderThanAnHour)).as("an id without a transaction").contains(name);
+            begin(producer, "a");
+            long startMillis = startTimeMillis();
+            producer.commitTransaction();
+
+            var completed = new ListTransactionsOptions()
+                    .filterStates(Set.of(TransactionState.COMPLETE_COMMIT))
+                    .filterOnDuration(0);
+            Await.until(
+                    "the completed transaction is listed", () -> list(completed).contains(name));
+            assertThat(list(olderThanAnHour)).doesNotContain(name);
+            assertThat(startTimeMillis()).isEqualTo(startMillis);
+        }
     }
 
     @Test
@@ -409,6 +429,14 @@ class KafkaTransactionsTest {
             }
             return values;
         }
+    }
+
+    private long startTimeMillis() throws Exception {
+        return admin.describeTransactions(List.of(name))
+                .description(name)
+                .get()
+                .transactionStartTimeMs()
+                .orElseThrow();
     }
 
     private static List<String> list(ListTransactionsOptions options) throws Exception {

@@ -1,0 +1,252 @@
+package io.millrace.coordinator.group.state;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.coordinator.classic.ClassicCommand;
+import io.millrace.coordinator.classic.ClassicFixtures;
+import io.millrace.coordinator.classic.ClassicMessages;
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.group.assign.AssignorRegistry;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.security.Authorizer;
+import io.millrace.protocol.PartitionKey;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Tests a coordinator whose pool is also used by other coordinators. */
+class GroupMemoryTest {
+    private static final Owner EVE = new Owner("User:eve", false);
+    private static final Owner BOB = new Owner("User:bob", false);
+    private static final long POOL_BYTES = 200_000;
+    private static final long HOUR = 3_600_000;
+
+    private final Capacity pool = new Capacity("pool", POOL_BYTES);
+    private final GroupTable table = new GroupTable();
+    private final GroupStateMachine machine = new GroupStateMachine(
+            table,
+            AssignorRegistry.builtIn(),
+            Authorizer.ALLOW_ALL,
+            new GroupStateMachine.Limits(100, 100, 24 * HOUR, 0),
+            0,
+            0);
+
+    @BeforeEach
+    void joinPool() {
+        machine.capacities().forEach(capacity -> capacity.join(pool));
+        setFeatureLevel(FeatureRange.OWNERSHIP_LEVEL);
+    }
+
+    @Test
+    void existingMembersOfAllProtocolsKeepWorkingWhenThePoolIsFull() {
+        var classicMember = ClassicMessages.identity("m", "");
+        accept(
+                BOB,
+                join("native", "m", "t"),
+                commit("native", "m", 1),
+                consumerHeartbeat("kafka", 0),
+                classicJoin("classic"));
+        accept(BOB, inTransaction(commit("txn", "", -1)));
+        pool.add(Owner.NONE, POOL_BYTES);
+
+        reject(join("native", "n", "t"), consumerHeartbeat("new", 0), classicJoin("new"), commit("new", "", -1));
+        accept(
+                BOB,
+                heartbeat("native", "m", "t"),
+                commit("native", "m", 1),
+                consumerHeartbeat("kafka", 1),
+                classicJoin("classic"));
+        accept(
+                BOB,
+                GroupFixtures.classic(
+                        "classic",
+                        ClassicFixtures.sync(
+                                classicMember, 1, "", "", Map.of("m", ByteString.copyFrom(new byte[100])))));
+        accept(BOB, GroupFixtures.classic("classic", ClassicFixtures.heartbeat(classicMember, 1)));
+        accept(Owner.NONE, marker("txn", 1, BOB));
+        assertThat(table.group("txn").orElseThrow().offsets()).hasSize(1);
+    }
+
+    @Test
+    void deletedGroupsReleaseEverything() {
+        accept(BOB, join("a", "m", "t"), commit("a", "m", 1), consumerHeartbeat("b", 0), classicJoin("c"));
+        assertThat(pool.heldBy(BOB)).isPositive().isEqualTo(pool.used());
+
+        accept(BOB, GroupFixtures.leave("a", "m", false), GroupFixtures.leave("b", "m", false));
+        accept(BOB, GroupFixtures.classic("c", ClassicMessages.leave(List.of(ClassicMessages.identity("m", "")))));
+        accept(BOB, GroupFixtures.delete("a"), GroupFixtures.delete("b"), GroupFixtures.delete("c"));
+
+        assertThat(pool.used()).isZero();
+    }
+
+    @Test
+    void partitionsMoveBetweenMembersWhenThePoolIsFull() {
+        accept(BOB, join("g", "m", "t"), join("g", "n", "t"));
+        pool.add(Owner.NONE, POOL_BYTES);
+
+        accept(BOB, GroupFixtures.leave("g", "m", false));
+
+        assertThat(member("g", "n").target()).hasSize(4);
+    }
+
+    @Test
+    void newPartitionsAreAssignedOnceThereIsMemory() {
+        accept(BOB, join("g", "m", "t"));
+        pool.add(Owner.NONE, POOL_BYTES);
+        setPartitions(10);
+        assertThat(member("g", "m").target()).hasSize(4);
+
+        pool.add(Owner.NONE, -POOL_BYTES);
+        machine.expire(HOUR);
+
+        assertThat(member("g", "m").target()).hasSize(10);
+    }
+
+    @Test
+    void partitionsStayChargedUntilTheMemberReleasesThem() {
+        accept(EVE, join("g", "m", "t"));
+        accept(EVE, heartbeat("g", "m", "u"));
+        assertThat(member("g", "m").target()).isEmpty();
+        long whileRevoking = pool.used();
+
+        accept(EVE, GroupFixtures.heartbeat("g", "m", member("g", "m").epoch(), Optional.empty(), Set.of()));
+
+        assertThat(pool.used()).isLessThan(whileRevoking);
+    }
+
+    @Test
+    void longNamesAreCharged() {
+        accept(EVE, commit("\u20ac".repeat(300), "", -1));
+
+        long committed = pool.heldBy(EVE);
+        accept(EVE, inTransaction(commit("\u20ac".repeat(300), "", -1)));
+
+        assertThat(committed).isGreaterThan(2_400);
+        assertThat(pool.heldBy(EVE) - committed)
+                .as("pending offsets keep their own copy")
+                .isGreaterThan(1_200);
+    }
+
+    @Test
+    void markersEvictOnlyThoseOfTheirOwnOwner() {
+        accept(Owner.NONE, marker("quiet", 1, BOB));
+        for (int producer = 1; producer <= 1_000; producer++) {
+            accept(Owner.NONE, marker("hostile", producer, EVE));
+        }
+
+        assertThat(pool.heldBy(EVE)).isBetween(1L, POOL_BYTES / 16);
+        assertThat(table.transactions("hostile").marker(1_000)).isPresent();
+        assertThat(table.transactions("hostile").marker(1)).isEmpty();
+        assertThat(table.transactions("quiet").marker(1)).isPresent();
+    }
+
+    @Test
+    void markerNamesNoOwnerDuringARollingUpgrade() {
+        setFeatureLevel(FeatureRange.OWNERSHIP_LEVEL - 1);
+
+        accept(Owner.NONE, marker("g", 1, EVE));
+
+        assertThat(table.transactions("g").marker(1).orElseThrow().getAccount()).isEmpty();
+    }
+
+    private void setFeatureLevel(int level) {
+        ClusterMetadata empty = ClusterMetadata.EMPTY;
+        machine.metadataChanged(
+                new ClusterMetadata(
+                        empty.clusterId(),
+                        0,
+                        empty.controllerId(),
+                        empty.brokers(),
+                        empty.draining(),
+                        empty.topics(),
+                        empty.brokerSettings(),
+                        false,
+                        empty.quorum(),
+                        empty.security(),
+                        level,
+                        empty.members(),
+                        empty.role(),
+                        0),
+                0);
+        setPartitions(4);
+    }
+
+    private void setPartitions(int count) {
+        var topic = new TopicsSnapshot.Topic("t", 7, Collections.nCopies(count, Set.of()));
+        machine.topicsChanged(new TopicsSnapshot(List.of(topic), 9), 0);
+    }
+
+    private void accept(Owner caller, GroupCommand... commands) {
+        for (GroupCommand command : commands) {
+            assertThat(machine.handle(command, caller, 0).reply())
+                    .as("%s", command)
+                    .returns(false, GroupReply::hasRejected);
+        }
+    }
+
+    private void reject(GroupCommand... commands) {
+        for (GroupCommand command : commands) {
+            assertThat(GroupFixtures.errorOf(machine.handle(command, BOB, 0).reply()))
+                    .as("%s", command)
+                    .isInstanceOf(RequestError.FairShareExceeded.class);
+        }
+    }
+
+    private Member member(String group, String id) {
+        return table.group(group).flatMap(known -> known.member(id)).orElseThrow();
+    }
+
+    private static Optional<MemberSettings> reading(String topic) {
+        return Optional.of(
+                new MemberSettings(new TreeSet<>(Set.of(topic)), "", "", "", "", 2 * HOUR, 2 * HOUR, Optional.empty()));
+    }
+
+    private static GroupCommand join(String group, String id, String topic) {
+        return GroupFixtures.heartbeat(group, id, 0, reading(topic), Set.of());
+    }
+
+    private GroupCommand heartbeat(String group, String id, String topic) {
+        Member member = member(group, id);
+        return GroupFixtures.heartbeat(group, id, member.epoch(), reading(topic), member.target());
+    }
+
+    private static GroupCommand consumerHeartbeat(String group, long epoch) {
+        var changes =
+                GroupFixtures.settingsChanges("", Optional.of(1_000L), Optional.of(Set.of("t")), Optional.empty());
+        return GroupFixtures.consumerHeartbeat(
+                group, "m", epoch, "", new MemberSettings.Subscriber("", ""), 1_000, changes, Optional.empty());
+    }
+
+    private static GroupCommand classicJoin(String group) {
+        var member = ClassicFixtures.member(
+                "m", "", "", "", 1_000, 1_000, List.of(ClassicFixtures.protocol("range", ByteString.EMPTY)));
+        return GroupFixtures.classic(
+                group, ClassicFixtures.join(member, ClassicCommand.IdSource.GENERATED, "consumer", true));
+    }
+
+    private static GroupCommand commit(String group, String member, long epoch) {
+        var offset = GroupMessages.partitionOffset(new PartitionKey(7, 0), "t", new OffsetAndMetadata(1, ""));
+        return GroupFixtures.commit(group, member, epoch, List.of(offset), true);
+    }
+
+    private static GroupCommand inTransaction(GroupCommand commit) {
+        return GroupFixtures.transactionalCommit(commit, Optional.of(""), 1, 1, false);
+    }
+
+    private static GroupCommand marker(String group, long producerId, Owner owner) {
+        GroupCommand.Builder command = GroupFixtures.endTransaction(group, producerId, 1, true).toBuilder();
+        command.getEndTransactionBuilder().setAccount(owner.account());
+        return command.build();
+    }
+}

@@ -1,0 +1,194 @@
+package io.millrace.coordinator.runtime;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.error.RequestError;
+import io.millrace.protocol.TopicName;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.UUID;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests the memory of broker 1. */
+class CoordinatorMemoryTest {
+    private static final Owner EVE = new Owner("User:eve", false);
+    private static final Owner BOB = new Owner("User:bob", false);
+
+    private static final List<Integer> ALL = List.of(1, 2, 3);
+    private static final ClusterMetadata THREE_LEADERS = groupsOn(List.of(ALL, ALL, ALL));
+
+    /** Each pool is guaranteed 200 bytes, and can have up to 1,200. */
+    private final CoordinatorMemory memory = new CoordinatorMemory(1_600, 1);
+
+    private final Capacity pool = memory.pools().get(2);
+
+    @Test
+    void principalHasOneShareForItsGroupsAndTransactions() {
+        Capacity groups = holding(400);
+        Capacity transactions = holding(0);
+        load(groups);
+        memory.onLoaded(TopicName.TRANSACTIONS, 0, List.of(transactions, new Capacity("count", 1)));
+
+        assertThat(transactions.available(EVE)).isEqualTo(200);
+        assertThat(transactions.available(BOB)).isEqualTo(400);
+        assertThat(memory.report()).containsEntry("__groups/0", Map.of("User:eve", 400L));
+    }
+
+    @Test
+    void followerReservesWhatTheLeaderReportsUntilItLosesTheReplica() {
+        memory.updateReservations(groupsOn(List.of(List.of(2, 1), List.of(2, 3))), key -> Map.of("User:eve", 300L));
+        assertThat(pool.heldBy(EVE)).isEqualTo(300);
+
+        memory.updateReservations(groupsOn(List.of(List.of(2, 3), List.of(2, 3))), key -> Map.of("User:eve", 300L));
+        assertThat(pool.used()).isZero();
+    }
+
+    @Test
+    void stateIsCountedOnceThroughAFailoverAndBack() {
+        ClusterMetadata metadata = groupsOn(List.of(List.of(2, 1)));
+        memory.updateReservations(metadata, key -> Map.of("User:eve", 300L));
+
+        Capacity state = holding(310);
+        Runnable unload = load(state);
+        assertThat(pool.used()).isEqualTo(310);
+        memory.updateReservations(metadata, key -> Map.of("User:eve", 300L));
+        assertThat(pool.used()).isEqualTo(310);
+
+        unload.run();
+        state.add(EVE, 5);
+        assertThat(pool.used()).isEqualTo(310);
+        assertThat(memory.report()).isEmpty();
+        memory.updateReservations(metadata, key -> Map.of("User:eve", 20L));
+        assertThat(pool.used()).isEqualTo(20);
+    }
+
+    @Test
+    void coordinatorOfAnEarlierTermMayStopAfterItsSuccessorHasLoaded() {
+        Runnable unloadEarlier = load(holding(100));
+        load(holding(120));
+
+        unloadEarlier.run();
+
+        assertThat(pool.used()).isEqualTo(120);
+        assertThat(memory.report()).containsOnlyKeys("__groups/0");
+    }
+
+    @Test
+    void stateAboveTheLimitLoadsButCannotGrow() {
+        Capacity state = holding(5_000);
+        load(state);
+
+        assertThat(state.check(EVE, 0)).isEmpty();
+        assertThat(state.check(EVE, 1)).isPresent();
+    }
+
+    @Test
+    void threeLeadersTogetherStayWithinAShareBeforeTheirReportsArrive() {
+        Capacity groups = holding(0);
+        Capacity queues = holding(0);
+        load(groups);
+        memory.onLoaded(TopicName.SHARES, 0, List.of(queues));
+        memory.updateReservations(THREE_LEADERS, key -> Map.of());
+
+        assertThat(groups.check(EVE, 201)).containsInstanceOf(RequestError.FairShareExceeded.class);
+        assertThat(fill(groups, EVE)).isEqualTo(600 / 3);
+
+        assertThat(groups.check(EVE, 1)).containsInstanceOf(RequestError.Overloaded.class);
+        assertThat(queues.spare(EVE)).isEqualTo(450 - 2 * 200);
+        assertThat(groups.check(BOB, 100)).isEmpty();
+    }
+
+    @Test
+    void oneLeaderCanFillAShareOverTime() {
+        Capacity groups = holding(0);
+        load(groups);
+
+        for (int round = 0; round < 60; round++) {
+            memory.updateReservations(THREE_LEADERS, key -> Map.of());
+            fill(groups, EVE);
+        }
+
+        assertThat(groups.used()).isBetween(598L, 600L);
+        assertThat(groups.check(EVE, 1)).containsInstanceOf(RequestError.FairShareExceeded.class);
+    }
+
+    @Test
+    void stateFromAFailoverDoesNotCountAsGrowth() {
+        memory.updateReservations(THREE_LEADERS, key -> Map.of());
+        Capacity groups = holding(300);
+        load(groups);
+
+        assertThat(groups.check(EVE, 100)).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {TopicName.SCHEDULER, TopicName.SHARES})
+    void ownerOfABacklogCanJoinGroupsAfterLaterTenantsHaveShrunkItsShare(String topic) {
+        Capacity groups = holding(0);
+        Capacity backlog = holding(0);
+        load(groups);
+        memory.onLoaded(topic, 0, List.of(backlog));
+
+        fill(backlog, EVE);
+        fill(backlog, BOB);
+        fill(backlog, Owner.NONE);
+
+        assertThat(backlog.used()).isEqualTo(1_200);
+        assertThat(groups.check(EVE, 100)).isEmpty();
+    }
+
+    @Test
+    void scheduledMessagesAboveTheBudgetLeaveTheOtherPoolsTheirGuarantee() {
+        Capacity messages = holding(3_000);
+        memory.onLoaded(TopicName.SCHEDULER, 0, List.of(messages));
+
+        assertThat(messages.check(EVE, 1)).isPresent();
+        assertThat(memory.pools()).extracting(Capacity::limit).containsExactly(1_200L, 200L, 200L);
+
+        messages.add(EVE, -2_500);
+        assertThat(memory.pools()).extracting(Capacity::limit).containsExactly(1_200L, 900L, 900L);
+    }
+
+    /** Adds bytes until the owner is refused, and returns their number. */
+    private static long fill(Capacity state, Owner owner) {
+        long bytes = 0;
+        while (state.check(owner, 1).isEmpty()) {
+            state.add(owner, 1);
+            bytes++;
+        }
+        return bytes;
+    }
+
+    private Runnable load(Capacity state) {
+        return memory.onLoaded(TopicName.GROUPS, 0, List.of(state));
+    }
+
+    private static Capacity holding(long bytesOfEve) {
+        Capacity state = new Capacity("state", () -> 1_000_000, 1);
+        state.add(EVE, bytesOfEve);
+        return state;
+    }
+
+    private static ClusterMetadata groupsOn(List<List<Integer>> replicas) {
+        var topic = new TopicMetadata(
+                TopicName.GROUPS, 1, new UUID(0, 1), replicas.get(0).size(), replicas);
+        return new ClusterMetadata(
+                Optional.of("cluster"),
+                1,
+                OptionalInt.of(1),
+                new TreeMap<>(),
+                new TreeSet<>(),
+                new TreeMap<>(Map.of(topic.name(), topic)),
+                1);
+    }
+}

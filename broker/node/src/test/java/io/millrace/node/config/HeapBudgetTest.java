@@ -1,0 +1,64 @@
+package io.millrace.node.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.common.memory.HeapBudget;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.EnumMap;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class HeapBudgetTest {
+    /** The limits depend on the heap of the process, so each size needs its own JVM. */
+    @ParameterizedTest
+    @ValueSource(longs = {256, 1_024, 32_768})
+    void defaultLimitsFitIntoTheHeapTogether(long heapMib) throws Exception {
+        Process process = new ProcessBuilder(
+                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                        "-Xms16m",
+                        "-Xmx" + heapMib + "m",
+                        "-XX:+UseG1GC",
+                        "-XX:TieredStopAtLevel=1",
+                        "-cp",
+                        System.getProperty("java.class.path"),
+                        HeapBudgetTest.class.getName())
+                .redirectError(ProcessBuilder.Redirect.INHERIT)
+                .start();
+        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+
+        assertThat(process.waitFor()).as(output).isZero();
+        long sum = output.lines()
+                .mapToLong(line -> Long.parseLong(line.substring(line.indexOf('=') + 1)))
+                .sum();
+        assertThat(output.lines()).hasSize(HeapBudget.values().length);
+        assertThat(sum + HeapBudget.IDLE_BYTES).as(output).isLessThanOrEqualTo(heapMib << 20);
+    }
+
+    /** Prints what each budget may hold with the default settings, including the minimums of small heaps. */
+    public static void main(String[] arguments) {
+        BrokerSettings settings = SettingsLoader.load(Optional.empty(), Map.of(), Map.of());
+        var client = settings.clientListener();
+        var remote = settings.remoteStorage();
+        Map<HeapBudget, Long> limits = new EnumMap<>(HeapBudget.class);
+        // The limits without a setting are computed directly from their budgets.
+        Arrays.stream(HeapBudget.values()).forEach(budget -> limits.put(budget, budget.bytes()));
+        limits.put(HeapBudget.REQUESTS, client.limits().receiveBytesMax() + settings.completeRequestsBytesMax());
+        limits.put(HeapBudget.WRITES, client.pendingBytesMax());
+        limits.put(HeapBudget.RESPONSES, client.responseBytesMax());
+        limits.put(
+                HeapBudget.CONNECTIONS,
+                (long) client.limits().connectionsMax() * HeapBudget.CONNECTION_BYTES
+                        + HeapBudget.CONNECTIONS.bytes() / 2);
+        limits.put(HeapBudget.REPLICATION_RECEIVE, settings.cluster().receiveBytesMax());
+        limits.put(HeapBudget.LOG_CACHE, settings.cache().bytes());
+        limits.put(HeapBudget.COMPACTION, settings.compaction().keyTableBytes());
+        limits.put(
+                HeapBudget.TIERED_STORAGE, remote.cacheBytes() + remote.uploadThreads() * SettingsReader.UPLOAD_BYTES);
+        limits.put(HeapBudget.PRODUCER_STATE, 2 * settings.producerStateBytes()); // the hard limit
+        limits.forEach((budget, bytes) -> System.out.println(budget + "=" + bytes));
+    }
+}

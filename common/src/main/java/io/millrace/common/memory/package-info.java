@@ -1,0 +1,5 @@
+/** The division of a broker's heap into budgets. */
+@NullMarked
+package io.millrace.common.memory;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,134 @@
+package io.millrace.cluster.attack;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.client.MillraceClient;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.queue.QueueConsumer;
+import io.millrace.cluster.ProcessCluster;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Quota;
+import io.millrace.protocol.security.Resource;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The attempts of a hostile tenant to escape its rights and its rate quota, and to break the backups of all tenants.
+ * The broker may refuse a setting or ignore it, so only the effects are checked.
+ */
+final class EscapeAttempts {
+    /** A second hostile user, because a rate quota would slow down all other attacks. */
+    static final String THROTTLED_USER = "mallory";
+
+    private static final String ACCEPTS_DEAD_LETTERS = "errors.deadletterqueue.group.enable";
+    private static final int QUOTA_BYTES_PER_SECOND = 10 << 10;
+    private static final int STORED_BYTES_PER_BATCH_MIN = 350_000;
+
+    private final HostileTenant eve;
+    private final MillraceClient admin;
+    private final MillraceClient bob;
+
+    EscapeAttempts(HostileTenant eve, MillraceClient admin, MillraceClient bob) {
+        this.eve = eve;
+        this.admin = admin;
+        this.bob = bob;
+    }
+
+    /** Starts the attempts that take effect in the background, for as long as bob's client is open. */
+    void divertDeadLetters() {
+        writeDeadLettersToBobsTopic();
+        copyBobsRecordsAsDeadLetters();
+    }
+
+    private void writeDeadLettersToBobsTopic() {
+        bob.admin().createTopic("bob.letters", 1, eve.brokers(), Map.of(ACCEPTS_DEAD_LETTERS, "true"));
+        expireInto("eve.intruder", "bob.letters");
+        eve.require(session -> session.send("grpc/Receive", "group = eve.intruder", "topics = eve.dead"));
+    }
+
+    private void copyBobsRecordsAsDeadLetters() {
+        admin.security()
+                .createAcls(List.of(Acl.allow(
+                        Principal.user(HostileTenant.USER), Operation.ALTER_CONFIGS, Resource.group("bob.tuned"))));
+        eve.createTopic("eve.loot", 1, "settings.key = " + ACCEPTS_DEAD_LETTERS, "settings.value = true");
+        bob.admin().createTopic("bob.secrets", 1, eve.brokers());
+        try (Producer producer = bob.newProducer()) {
+            producer.sendSync(ProducerRecord.of("bob.secrets", Bytes.utf8("secret")));
+        }
+        expireInto("bob.tuned", "eve.loot");
+        QueueConsumer consumer = bob.queue("bob.tuned", "bob.secrets");
+        var unused = consumer.receiveAsync(1);
+        consumer.ready().join();
+    }
+
+    private void expireInto(String group, String topic) {
+        eve.require(session -> alter(session, group, "ttl.ms", "1"));
+        alter(eve.session(0), group, "dead.letter.copy", "true");
+        alter(eve.session(0), group, "dead.letter.topic", topic);
+    }
+
+    private static Reply alter(Session session, String group, String setting, String value) {
+        return session.send(
+                "grpc/AlterShareGroup", "group = " + group, "settings.key = " + setting, "settings.value = " + value);
+    }
+
+    void padSettingThatBackupsParse() {
+        eve.createTopic("eve.compacted", 1, "settings.key = cleanup.policy", "settings.value = compact");
+        eve.require(session -> session.send("grpc/Produce", "topic = eve.compacted"));
+        eve.session(0)
+                .send(
+                        "kafka/IncrementalAlterConfigs",
+                        "resource_name = eve.compacted",
+                        "configs.name = delete.retention.ms",
+                        "configs.value = 86400000 ");
+    }
+
+    /** Sends small batches that the broker must store with a much weaker codec. One second's quota has 12 of them. */
+    void assertRateQuotaCountsStoredBytes(ProcessCluster cluster) {
+        admin.security()
+                .alterQuota(
+                        Principal.user(THROTTLED_USER),
+                        new Quota(OptionalLong.of(QUOTA_BYTES_PER_SECOND), OptionalLong.empty(), OptionalInt.empty()));
+        admin.admin().createTopic("mallory.snappy", 1, eve.brokers(), Map.of("compression.type", "snappy"));
+        int leader = cluster.awaitLeader("mallory.snappy", 0);
+        byte[] batch = Batches.ofZeros();
+        long startNanos = System.nanoTime();
+        try (TenantConnection connection = eve.newConnection(THROTTLED_USER, leader - 1)) {
+            Session session = eve.session(List.of(connection)).set("batch", batch);
+            assertThat(sendBatch(session).refusal()).isEmpty();
+            for (int i = 0; i < 5; i++) {
+                sendBatch(session).refusal().ifPresent(error -> assertThat(error)
+                        .startsWith("QUOTA_EXCEEDED"));
+            }
+        }
+        long stored = admin.reader("mallory.snappy", 0).offsets().join().latest() / Batches.ZERO_RECORDS;
+        long allowedBytes = QUOTA_BYTES_PER_SECOND * TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - startNanos);
+        assertThat(stored)
+                .as("the batches that were stored under a quota")
+                .isBetween(1L, 2 + allowedBytes / STORED_BYTES_PER_BATCH_MIN);
+    }
+
+    /**
+     * The timeout is shorter than the 35 seconds that one stored batch costs, so the broker refuses instead of
+     * delaying.
+     */
+    private static Reply sendBatch(Session session) {
+        return session.send(
+                "grpc/ProduceStream", "topic = mallory.snappy", "record_batches = set", "timeout_millis = 15000");
+    }
+
+    void assertNoRecordCrossedBetweenTenants() {
+        for (String topic : List.of("bob.letters", "eve.loot")) {
+            assertThat(admin.reader(topic, 0).offsets().join().latest())
+                    .as("the records that eve has diverted to " + topic)
+                    .isZero();
+        }
+    }
+}
