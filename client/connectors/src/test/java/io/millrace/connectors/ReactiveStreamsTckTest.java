@@ -1,5 +1,9 @@
 package io.millrace.connectors;
 
+import org.junit.jupiter.api.function.Executable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Callable;
+import java.lang.reflect.InvocationTargetException;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.stream.javadsl.AsPublisher;
@@ -25,6 +29,9 @@ import org.reactivestreams.tck.TestEnvironment;
 
 /** Runs the TCK's required and stochastic publisher tests on each source. They mostly wait, so they run in parallel. */
 class ReactiveStreamsTckTest extends StreamTestBase {
+    private static final long FIRST_WAIT_MILLIS = 100;
+    private static final long LAST_WAIT_MILLIS = 10_000;
+
     private final Queue<Control> running = new ConcurrentLinkedQueue<>();
     private final ExecutorService threads = Executors.newFixedThreadPool(16);
 
@@ -44,11 +51,13 @@ class ReactiveStreamsTckTest extends StreamTestBase {
             if (rule.getName().matches("(required|stochastic)_.*")) {
                 sources.forEach((name, source) -> {
                     String title = name + " " + rule.getName();
+                    Callable<Void> check = () -> verify(rule, source, FIRST_WAIT_MILLIS);
                     if (rule.getName().contains("spec313")) {
-                        tests.add(DynamicTest.dynamicTest(title, () -> verifyReferencesAreDropped(source, 100)));
+                        // Runs last and alone, because its garbage collections would stall the other rules.
+                        tests.add(DynamicTest.dynamicTest(title, named(title, check)));
                     } else {
-                        Future<?> result = threads.submit(() -> rule.invoke(verification(source, 0)));
-                        tests.add(0, DynamicTest.dynamicTest(title, result::get));
+                        Future<Void> result = threads.submit(check);
+                        tests.add(0, DynamicTest.dynamicTest(title, named(title, result::get)));
                     }
                 });
             }
@@ -57,20 +66,37 @@ class ReactiveStreamsTckTest extends StreamTestBase {
         return tests;
     }
 
+    /** Puts the rule and the root cause into a failure's message. Surefire shows only the index of a dynamic test. */
+    private static Executable named(String title, Callable<Void> check) {
+        return () -> {
+            try {
+                check.call();
+            } catch (ExecutionException | InvocationTargetException e) {
+                throw new AssertionError(title + ": " + rootCause(e), e);
+            }
+        };
+    }
+
+    private static Throwable rootCause(Throwable thrown) {
+        return thrown.getCause() == null ? thrown : rootCause(thrown.getCause());
+    }
+
     /**
-     * The TCK allows only 100 ms after its garbage collection, which another test's collection can use up. This rule
-     * therefore runs last and alone. It says "eventually", so the wait grows; a leak fails every attempt.
+     * Runs one rule. Two rules wait for a fixed time and then check once: 3.13 for the references to be dropped, and 3.9
+     * for an error, because {@code expectError} of TCK 1.0.4 gives up after its first poll. The specification sets no
+     * deadline, so these two are repeated with a longer wait. A source that breaks them fails every attempt.
      */
-    private void verifyReferencesAreDropped(
-            Function<SourceSettings<String, String>, Source<?, Control>> source, long waitMillis) throws Throwable {
+    private Void verify(
+            Method rule, Function<SourceSettings<String, String>, Source<?, Control>> source, long waitMillis)
+            throws ReflectiveOperationException {
         try {
-            verification(source, waitMillis)
-                    .required_spec313_cancelMustMakeThePublisherEventuallyDropAllReferencesToTheSubscriber();
-        } catch (AssertionError e) {
-            if (waitMillis > 5_000) {
+            rule.invoke(verification(source, waitMillis));
+            return null;
+        } catch (InvocationTargetException e) {
+            if (!rule.getName().matches(".*spec3(09|13).*") || waitMillis > LAST_WAIT_MILLIS) {
                 throw e;
             }
-            verifyReferencesAreDropped(source, 2 * waitMillis);
+            return verify(rule, source, 2 * waitMillis);
         }
     }
 
@@ -81,8 +107,8 @@ class ReactiveStreamsTckTest extends StreamTestBase {
     }
 
     private PublisherVerification<Object> verification(
-            Function<SourceSettings<String, String>, Source<?, Control>> source, long collectAfterMillis) {
-        return new PublisherVerification<>(new TestEnvironment(30_000, 100, 50), collectAfterMillis) {
+            Function<SourceSettings<String, String>, Source<?, Control>> source, long waitMillis) {
+        return new PublisherVerification<>(new TestEnvironment(30_000, 100, waitMillis), waitMillis) {
             @Override
             public Publisher<Object> createPublisher(long elements) {
                 return publish(source.apply(settings.withGroup(newName())).take(elements)); // A topic has no end.
