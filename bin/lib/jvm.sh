@@ -9,6 +9,8 @@ COMMON_FLAGS=(
   -XX:CompileCommand=quiet '-XX:CompileCommand=CompileThresholdScaling,com.sun.crypto.provider.*::*,0.02'
   # JDK 24 and later warn about JNI (LevelDB, compression) and about sun.misc.Unsafe (Akka, protobuf).
   --enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow
+  # Maps the class archive at a fixed address. At a random one, each JVM would need a private copy of about 100 MiB.
+  -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0
 )
 
 # The heap is 1 GiB, or half of the memory if that is less; -Xmx overrides both. It starts at its full size with a young
@@ -19,16 +21,17 @@ HEAP_FLAGS=(
   -XX:+UnlockExperimentalVMOptions -XX:G1NewSizePercent=40
 )
 
-# The quickstart's brokers share a machine and are mostly idle. Their heaps grow and shrink with the load, and they map
-# the class archive at its own address, so that they share its pages.
-ELASTIC_HEAP_FLAGS=(
-  -Xms64m -XX:MinHeapFreeRatio=20 -XX:MaxHeapFreeRatio=50 -XX:G1PeriodicGCInterval=60000
-  -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0
-)
+# The quickstart's brokers share a machine and are mostly idle. Their heaps grow and shrink with the load.
+ELASTIC_HEAP_FLAGS=(-Xms64m -XX:MinHeapFreeRatio=20 -XX:MaxHeapFreeRatio=50 -XX:G1PeriodicGCInterval=60000)
 
-# Less inlining halves the CPU time of the optimizing compiler, a new broker's largest cost
-# (docs/design/codebase.md#jit-inlining).
-COMPILER_FLAGS=(-XX:FreqInlineSize=50 -XX:InlineSmallCode=500 -XX:MaxInlineLevel=6)
+# The optimizing compiler is a new broker's largest cost (docs/design/codebase.md#jit-options).
+COMPILER_FLAGS=(
+  # Less inlining halves its CPU time.
+  -XX:FreqInlineSize=50 -XX:InlineSmallCode=500 -XX:MaxInlineLevel=6
+  # With ten times the default thresholds, it skips the code that only the start runs.
+  -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000
+  -XX:Tier4BackEdgeThreshold=400000
+)
 
 # Each message to an actor changes an old object. Before Java 20, G1 scans those again after almost every change, which
 # takes a sixth of the CPU time with 1,000 busy partitions. With these options, it scans them once, in the next pause.

@@ -47,7 +47,6 @@ config_file() { echo "$(broker_dir "$1")/broker.conf"; }
 pid_file() { echo "$(broker_dir "$1")/broker.pid"; }
 log_file() { echo "$(broker_dir "$1")/broker.log"; }
 console_file() { echo "$(broker_dir "$1")/console.log"; }
-recorded_archive() { echo "$(broker_dir "$1")/classes.jsa"; }
 demo_pid_file() { echo "$data_dir/demo.pid"; }
 demo_log_file() { echo "$data_dir/demo.log"; }
 store_dir() { echo "$data_dir/store"; }
@@ -216,28 +215,11 @@ millrace {
 EOF
 }
 
-# With class data sharing archives (JEP 350), a broker starts in about two thirds of the time. A JVM writes an archive
-# when it exits, so the first quickstart of a build records them. A failure only makes later starts slower.
-needs_archive() {
-  [ ! "$1" -nt "$2" ] && { mkdir -p "$ARCHIVE_DIR" && [ -w "$ARCHIVE_DIR" ]; } 2>/dev/null
-}
-
-# Takes two steps, because a move between file systems is not atomic. The JVM writes the header last, so one that starts
-# with zeros was interrupted. A truncated archive would crash every later start.
-install_archive() {
-  { [ -f "$1" ] && [ -n "$(head -c 4 "$1" | LC_ALL=C tr -d '\0')" ] &&
-    mv -f "$1" "$2.$$" && sync "$2.$$" && mv -f "$2.$$" "$2"; } || true
-}
-
 start_broker() {
-  local id="$1" java=("${BROKER[@]}")
+  local id="$1"
   write_config "$id"
-  rm -f "$(recorded_archive "$id")"
-  if [ "$id" -eq "$brokers" ] && needs_archive "$BROKER_ARCHIVE" "$BROKER_JAR"; then
-    java=("${BROKER[0]}" "-XX:ArchiveClassesAtExit=$(recorded_archive "$id")" "${ARCHIVE_LOG[@]}" "${BROKER[@]:1}")
-  fi
   # The broker outlives this script and the terminal.
-  nohup "${java[@]}" --config "$(config_file "$id")" </dev/null >"$(console_file "$id")" 2>&1 &
+  nohup "${BROKER[@]}" --config "$(config_file "$id")" </dev/null >"$(console_file "$id")" 2>&1 &
   echo $! >"$(pid_file "$id")"
 }
 
@@ -272,9 +254,7 @@ wait_until_ready() {
 # Waits for a broker to exit after SIGTERM, then kills it. That is safe, because acknowledged records are on disk.
 await_exit() {
   local id="$1" pid="$2" waited=0 seconds=35
-  # A broker first transfers leadership, and exits after millrace.shutdown-timeout at the latest. Its JVM may then still
-  # have to write the class archive, which is slow on a busy machine.
-  if needs_archive "$BROKER_ARCHIVE" "$BROKER_JAR"; then seconds=120; fi
+  # A broker first transfers leadership, and exits after millrace.shutdown-timeout at the latest.
   while [ "$waited" -lt $((seconds * 5)) ] && running_pid "$id" >/dev/null; do
     sleep 0.2
     waited=$((waited + 1))
@@ -282,10 +262,8 @@ await_exit() {
   if running_pid "$id" >/dev/null; then
     echo "broker $id did not stop within $seconds s; killing it"
     kill -KILL "$pid" 2>/dev/null || true
-  elif [ "$(pid_file "$id")" -nt "$BROKER_JAR" ]; then # not rebuilt since the broker started
-    install_archive "$(recorded_archive "$id")" "$BROKER_ARCHIVE"
   fi
-  rm -f "$(pid_file "$id")" "$(recorded_archive "$id")"
+  rm -f "$(pid_file "$id")"
   echo "broker $id stopped"
 }
 
@@ -302,9 +280,7 @@ export_connection() {
 cli() (
   export_connection
   cli_command "$1"
-  if [ "$1" != topic ] || ! needs_archive "$CLI_ARCHIVE" "$CLI_JAR"; then exec "${CLI[@]}" "$@"; fi
-  "${CLI[0]}" "-XX:ArchiveClassesAtExit=$data_dir/cli.jsa" "${ARCHIVE_LOG[@]}" "${CLI[@]:1}" "$@"
-  install_archive "$data_dir/cli.jsa" "$CLI_ARCHIVE"
+  exec "${CLI[@]}" "$@"
 )
 
 wait_ready() {
@@ -466,6 +442,8 @@ quickstart_start() {
   round_trip_file
   [ -z "$demo" ] || start_demo
   print_next_steps
+  # Shortens later starts and commands. Once per build, this takes up to a minute of idle CPU time.
+  MILLRACE_SKIP_BUILD=1 nohup nice -n 19 "$MILLRACE_HOME/bin/millrace" class-archives </dev/null >/dev/null 2>&1 &
 }
 
 # After growing to three brokers. The controller promotes voters by itself, but leaves users' topics as they are.

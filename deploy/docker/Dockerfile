@@ -9,7 +9,7 @@ ARG BASE_IMAGE=docker.io/library/eclipse-temurin:17-jre
 FROM $BASE_IMAGE AS unpack
 ADD deploy/distribution/target/millrace-*.tar.gz /unpacked/
 RUN mv /unpacked/millrace-* /opt/millrace
-COPY deploy/docker/entrypoint.sh deploy/docker/dev.conf deploy/docker/record-archives.sh /opt/millrace/docker/
+COPY deploy/docker/entrypoint.sh deploy/docker/dev.conf /opt/millrace/docker/
 RUN chmod -R a+rX /opt/millrace/docker
 
 FROM $BASE_IMAGE
@@ -22,9 +22,8 @@ COPY --from=unpack /opt/millrace /opt/millrace
 USER 10001
 ENV PATH=/opt/millrace/bin:$PATH \
     XDG_CACHE_HOME=/var/cache
-# The class archives shorten each start of a broker by a third. 'off' leaves them out, for example under emulation.
-ARG CLASS_ARCHIVES=on
-RUN [ "$CLASS_ARCHIVES" = off ] || bash /opt/millrace/docker/record-archives.sh
+# The class archives halve the start time of a broker. The image may run under another user id.
+RUN millrace class-archives && chmod -R a+rX /var/cache/millrace
 VOLUME /data
 ENV MILLRACE_DATA_DIR=/data \
     MILLRACE_LOG_FORMAT=json

@@ -19,6 +19,8 @@
       <directory>${project.basedir}/../..</directory>
       <outputDirectory/>
       <includes>
+        <include>bin/lib/archives.sh</include>
+        <include>bin/lib/*.classlist</include>
         <include>bin/lib/jvm.sh</include>
         <include>bin/lib/quickstart.sh</include>
         <include>LICENSE</include>

@@ -129,6 +129,7 @@ public final class MillraceCli implements Runnable {
         Map<String, Supplier<Object>> all = new LinkedHashMap<>();
         all.put("quickstart", LauncherCommands.Quickstart::new);
         all.put("broker", () -> BrokerCommands.commandLine(console));
+        all.put("class-archives", LauncherCommands.ClassArchives::new);
         all.put("log", LauncherCommands.Log::new);
         all.put("recover", LauncherCommands.Recover::new);
         all.put("simulate", LauncherCommands.Simulate::new);

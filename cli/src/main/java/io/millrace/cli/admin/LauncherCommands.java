@@ -41,6 +41,12 @@ public final class LauncherCommands {
                     + " Manage it with 'quickstart status' and 'quickstart stop'.")
     public static final class Quickstart extends LauncherCommand {}
 
+    /** The command that creates the class data sharing archives. */
+    @Command(
+            name = "class-archives",
+            description = "Create the archives with which the broker and the CLI start faster.")
+    public static final class ClassArchives extends LauncherCommand {}
+
     /** The command that runs one broker in the foreground. */
     @Command(name = "start", description = "Run a broker in the foreground: --config FILE [-Dkey=value].")
     static final class StartBroker extends LauncherCommand {}

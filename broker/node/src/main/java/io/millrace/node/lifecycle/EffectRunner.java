@@ -1,5 +1,6 @@
 package io.millrace.node.lifecycle;
 
+import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
@@ -43,6 +44,7 @@ final class EffectRunner implements LifecycleCore.Probes {
     private final ActorRef<ReplicaManager.Command> manager;
     private final ActorRef<ReportMessage> reportAddress;
     private final Executor summaryWrites;
+    private final CoordinatedShutdown shutdown;
     private final ReplicaRegistry registry;
     private final ReplicaRegistry.Services services;
     private final ReplicaContext resources;
@@ -56,6 +58,7 @@ final class EffectRunner implements LifecycleCore.Probes {
         this.reportAddress = PeerMessaging.of(context.getSystem()).refTo(registry.self, ReportMessage.SERVICE);
         this.fileTasks = spawnWorker(context, "file-tasks");
         this.summaryWrites = spawnWorker(context, "summary-writes");
+        this.shutdown = CoordinatedShutdown.get(context.getSystem());
         this.registry = registry;
         this.services = registry.services;
         this.resources = registry.resources;
@@ -156,11 +159,16 @@ final class EffectRunner implements LifecycleCore.Probes {
             registry.addresses.put(id.groupKey(), address);
         } else if (before instanceof LifecycleState.Passive) {
             registry.wakeUps.increment();
-        } else if (before instanceof LifecycleState.Failed failed) {
+        } else if (before instanceof LifecycleState.Failed failed && !isShuttingDown()) {
             LOG.info("Reopening {} after its failure: {}", id, failed.cause().problem());
         } else if (before instanceof LifecycleState.Running && state instanceof LifecycleState.Draining) {
             registry.evictions.increment();
         }
+    }
+
+    /** Returns whether the broker is shutting down. Cluster Sharding then stops the replicas, which is no failure. */
+    boolean isShuttingDown() {
+        return shutdown.getShutdownReason().isPresent();
     }
 
     private void start(LifecycleEffect.Start start) {

@@ -1,6 +1,5 @@
 package io.millrace.node.lifecycle;
 
-import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.eventstream.EventStream;
@@ -242,9 +241,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
                 disk.space(),
                 disk.isFailing(),
                 registry.whenShardRunning().isDone(),
-                CoordinatedShutdown.get(getContext().getSystem())
-                        .getShutdownReason()
-                        .isPresent());
+                runner.isShuttingDown());
     }
 
     private void onCleanupCheck(CleanupCheck check) {

@@ -86,12 +86,13 @@ public final class KafkaCluster implements ServerCluster {
         }
     }
 
-    /** Runs one server until it has accepted a record, as the quickstart does for Millrace's archive. */
+    /** Lists the classes that a server loads until it accepts a record, and archives them as Millrace does its own. */
     private void recordClassArchive() throws Exception {
         KafkaCluster single =
                 new KafkaCluster(version, home, Files.createDirectories(directory.resolve("archive")), basePort);
         ProcessBuilder command = single.format(1, List.of("127.0.0.1"));
-        command.command().add(1, "-XX:ArchiveClassesAtExit=" + classArchive);
+        Path classList = directory.resolve("kafka.classlist");
+        command.command().add(1, "-XX:DumpLoadedClassList=" + classList);
         command.command().addAll(List.of("--override", "default.replication.factor=1"));
         Process server = command.redirectErrorStream(true)
                 .redirectOutput(directory.resolve("archive.out").toFile())
@@ -105,6 +106,10 @@ public final class KafkaCluster implements ServerCluster {
             server.destroy();
             ProcessGroup.awaitExit(server, 120);
         }
+        List<String> dump = JavaCommand.of("-Xshare:dump");
+        dump.addAll(List.of("-XX:SharedClassListFile=" + classList, "-XX:SharedArchiveFile=" + classArchive));
+        dump.addAll(List.of("-cp", jars + "/*"));
+        ProcessGroup.run(new ProcessBuilder(dump), directory.resolve("archive.out"));
     }
 
     private boolean isDownloaded() throws IOException {
