@@ -16,6 +16,9 @@ public record FeatureRange(int min, int max) {
     /** The level from which brokers report the usage of owners to each other, and store more about them. */
     public static final int OWNERSHIP_LEVEL = 5;
 
+    /** The level from which a transaction coordinator can check a producer's epoch before an operator's abort. */
+    public static final int CHECKED_ABORT_LEVEL = 5;
+
     /** The levels that this build supports. */
     public static final FeatureRange SUPPORTED = new FeatureRange(4, 5);
 

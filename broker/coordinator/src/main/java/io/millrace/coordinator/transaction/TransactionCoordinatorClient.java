@@ -208,6 +208,17 @@ public final class TransactionCoordinatorClient {
         return sendToExisting(command(id).setForceAbort(abort), CommandKind.WRITE, deadlineMillis);
     }
 
+    /**
+     * Aborts the open transaction of an id for an operator, or fails like {@link #verify}. The cluster must have
+     * feature level 5.
+     */
+    public CompletionStage<TransactionReply.Described> forceAbort(
+            String id, ProducerIdentity producer, Participants participants, long deadlineMillis) {
+        var abort = TransactionCommand.ForceAbort.newBuilder();
+        abort.getExpectedBuilder().setProducer(producer.toMessage()).setParticipants(participants.toMessage());
+        return sendToExisting(command(id).setForceAbort(abort), CommandKind.WRITE, deadlineMillis);
+    }
+
     public CompletionStage<TransactionReply.Described> describe(String id, long deadlineMillis) {
         var describe = TransactionCommand.Describe.getDefaultInstance();
         return sendToExisting(command(id).setDescribe(describe), CommandKind.READ, deadlineMillis);

@@ -68,6 +68,13 @@ public final class TransactionMessages {
                 .build();
     }
 
+    public static TransactionCommand forceAbortCommand(
+            String id, ProducerIdentity producer, Participants participants) {
+        var abort = TransactionCommand.ForceAbort.newBuilder()
+                .setExpected(verifyCommand(id, producer, participants).getVerify());
+        return command(id, NO_SPARE).setForceAbort(abort).build();
+    }
+
     public static TransactionCommand describeCommand(String id) {
         return command(id, NO_SPARE)
                 .setDescribe(TransactionCommand.Describe.getDefaultInstance())

@@ -2,6 +2,7 @@ package io.millrace.requests.transaction;
 
 import static io.millrace.requests.transaction.TransactionalProducer.checkId;
 
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.format.TransactionCommand;
 import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.group.state.SubscriptionPatterns;
@@ -13,6 +14,7 @@ import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.error.TopicError;
+import io.millrace.node.error.TransactionError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
@@ -67,6 +69,7 @@ public final class TransactionApi {
     private static final int ID_PATTERN_LENGTH_MAX = 1_000;
     private static final int TIMEOUT_MILLIS_DEFAULT = 60_000;
     private static final int PAUSE_MILLIS_MAX = 30_000;
+    private static final String ABORT_ACTION = "abort-transaction";
 
     /** The field that an INVALID_REQUEST error names if a transaction timeout is out of range. */
     public static final String TIMEOUT_FIELD = "timeout_millis";
@@ -77,6 +80,9 @@ public final class TransactionApi {
      * @param openFirstOffset the first offset of its open transaction, or -1
      */
     public record ActiveProducer(long producerId, short epoch, int lastSequence, long openFirstOffset) {}
+
+    /** A request to end a producer's transaction in one partition. */
+    public record Marker(NamedPartition partition, long producerId, short epoch, boolean commit) {}
 
     private final AccessControl access;
     private final TopicLookup topics;
@@ -198,7 +204,7 @@ public final class TransactionApi {
         if (!access.allows(context, Operation.ALTER, Resource.CLUSTER)) {
             access.require(context, Operation.WRITE, resource);
         }
-        return access.audited(context, resource, "abort-transaction", Map.of(), () -> {
+        return access.audited(context, resource, ABORT_ACTION, Map.of(), () -> {
                     checkId(id);
                     return coordinators(context).forceAbort(id, deadline(context));
                 })
@@ -382,6 +388,58 @@ public final class TransactionApi {
                                 .map(one -> new ActiveProducer(
                                         one.producerId(), one.epoch(), one.lastSequence(), one.openFirstOffset()))
                                 .toList());
+    }
+
+    /**
+     * Aborts the transaction that an operator has identified by its producer and one of its partitions (KIP-664). A
+     * marker in only that partition would break atomicity, so the coordinator aborts the whole transaction. Requires
+     * only {@code ALTER} on the cluster.
+     *
+     * <p>Fails with {@code PRODUCER_FENCED} if the epoch is not current, and with {@code INVALID_TRANSACTION_STATE} or
+     * {@code TRANSACTION_ABORTED} if no coordinator has such a transaction open. Also fails with {@code UNKNOWN_TOPIC},
+     * {@code UNKNOWN_PARTITION}, {@code POLICY_VIOLATION} below feature level 5, or if any coordinator is unavailable.
+     *
+     * @param markers must be exactly one abort marker, because each one needs a list of all transactional ids
+     */
+    public CompletionStage<?> abortByMarker(List<Marker> markers, RequestContext context) {
+        access.require(context, Operation.ALTER, Resource.CLUSTER);
+        if (markers.size() != 1 || markers.get(0).commit()) {
+            throw new RequestError.InvalidRequest("markers", "must be one abort marker for one partition")
+                    .asException();
+        }
+        Marker marker = markers.get(0);
+        Map<String, ?> details = Map.of(
+                "topic", marker.partition().topic(),
+                "partition", marker.partition().partition(),
+                "producerId", marker.producerId(),
+                "producerEpoch", marker.epoch());
+        long deadline = deadline(context);
+        return coordinators(context).list(deadline).thenCompose(all -> {
+            Optional<String> id = all.stream()
+                    .filter(transaction -> transaction.getProducerId() == marker.producerId())
+                    .map(TransactionDescription::getTransactionalId)
+                    .findFirst();
+            Resource resource = id.map(Resource::transactionalId).orElse(Resource.CLUSTER);
+            return access.audited(context, resource, ABORT_ACTION, details, () -> abort(id, marker, deadline, context));
+        });
+    }
+
+    private CompletionStage<TransactionReply.Described> abort(
+            Optional<String> id, Marker marker, long deadline, RequestContext context) {
+        int level = topics.metadata().featureLevel();
+        FeatureRange.refusal("an abort by producer id", FeatureRange.CHECKED_ABORT_LEVEL, level)
+                .ifPresent(problem -> {
+                    throw new RequestError.PolicyViolation(problem).asException();
+                });
+        NamedPartition partition = marker.partition();
+        PartitionKey key = target(partition.topic(), partition.partition()).key();
+        if (id.isEmpty()) {
+            // If the partition has such a transaction, OrphanedTransactionResolver ends it.
+            String problem = "no transactional id has the producer id " + marker.producerId();
+            throw new TransactionError.InvalidTransactionState("", problem).asException();
+        }
+        var producer = new ProducerIdentity(marker.producerId(), marker.epoch());
+        return coordinators(context).forceAbort(id.get(), producer, Participants.ofPartition(key), deadline);
     }
 
     private void require(RequestContext context, Operation operation, String id) {

@@ -228,7 +228,7 @@ public final class TransactionStateMachine
             }
             case VERIFY -> confirmedIfRejected(id, withState(id, state -> verify(id, command.getVerify(), state)));
             case END -> confirmed(id, withState(id, state -> end(id, command.getEnd(), state)));
-            case FORCE_ABORT -> confirmed(id, forceAbort(id));
+            case FORCE_ABORT -> confirmed(id, forceAbortIfExpected(id, command.getForceAbort()));
             case DESCRIBE -> describe(id);
             case LIST_IDS -> list(command.getListIds().getAfter());
             case CHECK_PARTICIPATIONS -> {
@@ -427,6 +427,17 @@ public final class TransactionStateMachine
             deferral = Optional.of(delayed.add(id, OnFailover.OUTCOME_UNKNOWN, nowMillis, () -> reply));
         }
         return reply;
+    }
+
+    /** The check and the abort are one event, so the producer cannot begin its next transaction between them. */
+    private TransactionReply forceAbortIfExpected(String id, TransactionCommand.ForceAbort abort) {
+        if (abort.hasExpected()) {
+            TransactionReply verified = withState(id, state -> verify(id, abort.getExpected(), state));
+            if (verified.hasRejected()) {
+                return verified;
+            }
+        }
+        return forceAbort(id);
     }
 
     private TransactionReply forceAbort(String id) {

@@ -598,6 +598,30 @@ class TransactionStateMachineTest {
         assertThat(markers).containsExactly(marker(2, 2, true));
     }
 
+    @Test
+    void operatorAbortsOnlyTheExpectedTransaction() {
+        open();
+        end(0, true);
+        writeMarkers();
+        add(1, A);
+        assertRejected(send(forceAbortCommand(ID, epoch(0), A)), TransactionError.InvalidTransactionState.class);
+        assertRejected(send(forceAbortCommand(ID, epoch(1), B)), TransactionError.InvalidTransactionState.class);
+        assertThat(send(forceAbortCommand(ID, epoch(2), A))).isEqualTo(FENCED);
+        assertThat(markers).isEmpty();
+
+        send(forceAbortCommand(ID, epoch(1), A));
+        assertThat(markers).containsExactly(marker(2, 2, false));
+        assertThat(end(1, true)).isEqualTo(aborted(Cause.OPERATOR));
+    }
+
+    @Test
+    void operatorCannotAbortADecidedCommitOfASharedEpoch() {
+        open();
+        endV1(0, true);
+        assertRejected(send(forceAbortCommand(ID, epoch(0), A)), TransactionError.InvalidTransactionState.class);
+        assertThat(markers).containsExactly(marker(0, 1, true));
+    }
+
     /** Otherwise a deposed coordinator could acknowledge the commit of a transaction that its successor has opened. */
     @Test
     void outcomesAndRejectionsAreReportedOnlyAfterAWrite() {
@@ -733,7 +757,8 @@ class TransactionStateMachineTest {
         log.add(TransactionTable.RECORDS.damaged(ID));
         failOver(0);
         advance(2 * EXPIRATION);
-        for (TransactionReply reply : List.of(init(), add(0, A), end(0, true))) {
+        for (TransactionReply reply :
+                List.of(init(), add(0, A), end(0, true), send(forceAbortCommand(ID, epoch(0), A)))) {
             assertRejected(reply, RequestError.CoordinatorUnavailable.class);
         }
         assertThat(markers).isEmpty();

@@ -24,7 +24,13 @@ import io.millrace.shaded.kafka.common.message.DescribeTransactionsResponseData;
 import io.millrace.shaded.kafka.common.message.DescribeTransactionsResponseData.TopicData;
 import io.millrace.shaded.kafka.common.message.ListTransactionsRequestData;
 import io.millrace.shaded.kafka.common.message.ListTransactionsResponseData;
+import io.millrace.shaded.kafka.common.message.WriteTxnMarkersRequestData;
+import io.millrace.shaded.kafka.common.message.WriteTxnMarkersResponseData;
+import io.millrace.shaded.kafka.common.message.WriteTxnMarkersResponseData.WritableTxnMarkerPartitionResult;
+import io.millrace.shaded.kafka.common.message.WriteTxnMarkersResponseData.WritableTxnMarkerResult;
+import io.millrace.shaded.kafka.common.message.WriteTxnMarkersResponseData.WritableTxnMarkerTopicResult;
 import io.millrace.shaded.kafka.common.protocol.Errors;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -36,9 +42,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
 
-/** The handlers of DescribeProducers, DescribeTransactions and ListTransactions (KIP-664). */
+/** The handlers of DescribeProducers, DescribeTransactions, ListTransactions and WriteTxnMarkers (KIP-664). */
 final class TransactionAdminHandlers {
     private static final int ABSENT = -1;
+    /** Kafka fences a deposed coordinator with this epoch. Transaction numbers do that here, so it never changes. */
+    private static final int COORDINATOR_EPOCH = 0;
+
     private static final Map<TransactionState, String> STATE_NAMES = Map.of(
             TransactionState.TRANSACTION_STATE_EMPTY, "Empty",
             TransactionState.TRANSACTION_STATE_ONGOING, "Ongoing",
@@ -86,7 +95,7 @@ final class TransactionAdminHandlers {
                                 .setProducerEpoch(producer.epoch())
                                 .setLastSequence(producer.lastSequence())
                                 .setLastTimestamp(ABSENT)
-                                .setCoordinatorEpoch(ABSENT)
+                                .setCoordinatorEpoch(COORDINATOR_EPOCH)
                                 .setCurrentTxnStartOffset(producer.openFirstOffset()))
                         .toList()),
                 error -> {
@@ -96,6 +105,47 @@ final class TransactionAdminHandlers {
                             .setErrorCode(
                                     (code == Errors.REQUEST_TIMED_OUT ? Errors.NOT_LEADER_OR_FOLLOWER : code).code());
                 });
+    }
+
+    /** Serves only an operator's abort. Kafka's coordinators also send this request, but ours do not. */
+    CompletionStage<WriteTxnMarkersResponseData> writeMarkers(WriteTxnMarkersRequestData data, KafkaRequest request) {
+        List<TransactionApi.Marker> markers = new ArrayList<>();
+        for (var marker : data.markers()) {
+            for (var topic : marker.topics()) {
+                for (int index : topic.partitionIndexes()) {
+                    markers.add(new TransactionApi.Marker(
+                            new NamedPartition(topic.name(), index),
+                            marker.producerId(),
+                            marker.producerEpoch(),
+                            marker.transactionResult()));
+                }
+            }
+        }
+        return call(
+                request,
+                () -> api.abortByMarker(markers, request.context()),
+                aborted -> markersWritten(data, Errors.NONE),
+                error -> markersWritten(data, KafkaErrors.of(error)));
+    }
+
+    private static WriteTxnMarkersResponseData markersWritten(WriteTxnMarkersRequestData data, Errors code) {
+        WriteTxnMarkersResponseData response = new WriteTxnMarkersResponseData();
+        for (var marker : data.markers()) {
+            var result = new WritableTxnMarkerResult().setProducerId(marker.producerId());
+            for (var topic : marker.topics()) {
+                var partitions = topic.partitionIndexes().stream()
+                        .map(index -> new WritableTxnMarkerPartitionResult()
+                                .setPartitionIndex(index)
+                                .setErrorCode(code.code()))
+                        .toList();
+                result.topics()
+                        .add(new WritableTxnMarkerTopicResult()
+                                .setName(topic.name())
+                                .setPartitions(partitions));
+            }
+            response.markers().add(result);
+        }
+        return response;
     }
 
     CompletionStage<DescribeTransactionsResponseData> describe(

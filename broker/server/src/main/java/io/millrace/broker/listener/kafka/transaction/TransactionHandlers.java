@@ -9,6 +9,7 @@ import io.millrace.shaded.kafka.common.message.DescribeTransactionsRequestData;
 import io.millrace.shaded.kafka.common.message.EndTxnRequestData;
 import io.millrace.shaded.kafka.common.message.InitProducerIdRequestData;
 import io.millrace.shaded.kafka.common.message.ListTransactionsRequestData;
+import io.millrace.shaded.kafka.common.message.WriteTxnMarkersRequestData;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 
 /** The registration of this package's APIs. Later versions of AddPartitionsToTxn are only for Kafka's brokers. */
@@ -26,5 +27,6 @@ public final class TransactionHandlers {
         handlers.add(ApiKeys.DESCRIBE_PRODUCERS, 0, 0, DescribeProducersRequestData.class, admin::describeProducers);
         handlers.add(ApiKeys.DESCRIBE_TRANSACTIONS, 0, 0, DescribeTransactionsRequestData.class, admin::describe);
         handlers.add(ApiKeys.LIST_TRANSACTIONS, 0, 2, ListTransactionsRequestData.class, admin::list);
+        handlers.add(ApiKeys.WRITE_TXN_MARKERS, 1, 2, WriteTxnMarkersRequestData.class, admin::writeMarkers);
     }
 }

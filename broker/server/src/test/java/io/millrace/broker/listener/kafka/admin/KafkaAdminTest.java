@@ -34,6 +34,7 @@ import java.util.Properties;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.apache.kafka.clients.admin.AbortTransactionSpec;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterClientQuotasOptions;
 import org.apache.kafka.clients.admin.AlterConfigOp;
@@ -653,6 +654,39 @@ class KafkaAdminTest {
     }
 
     @Test
+    void operatorAbortsATransactionWithoutARightOnItsIdAndIsAudited() throws Exception {
+        create("stuck");
+        admin.createAcls(List.of(
+                        onCluster("olga", AclOperation.ALTER),
+                        allow("olga", AclOperation.READ, ResourceType.TOPIC, "stuck", PatternType.LITERAL)))
+                .all()
+                .get();
+        var partition = new TopicPartition("stuck", 0);
+        var settings = properties(TestBroker.ADMIN);
+        settings.putAll(Map.of("transactional.id", "stuck-writer", "transaction.timeout.ms", "900000"));
+        try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
+                Admin olga = Admin.create(properties("olga"))) {
+            producer.initTransactions();
+            producer.beginTransaction();
+            producer.send(new ProducerRecord<>("stuck", "open")).get();
+            var open = olga.describeProducers(List.of(partition))
+                    .partitionResult(partition)
+                    .get()
+                    .activeProducers()
+                    .get(0);
+
+            var spec = new AbortTransactionSpec(partition, open.producerId(), (short) open.producerEpoch(), 0);
+            olga.abortTransaction(spec).all().get();
+        }
+
+        assertThat(Files.readAllLines(directory.resolve("audit.log")))
+                .filteredOn(line -> line.contains("abort-transaction"))
+                .singleElement()
+                .asString()
+                .contains("User:olga", "stuck-writer", "\"topic\":\"stuck\"", "\"outcome\":\"success\"");
+    }
+
+    @Test
     void everyRequestIsDeniedWithoutItsRight() throws Exception {
         ConfigResource topic = create("guarded");
         Uuid hidden =
@@ -686,6 +720,8 @@ class KafkaAdminTest {
                             mallory.incrementalAlterConfigs(Map.of(BROKER, List.of(set(MILLRACE_RETENTION, "1h"))))
                                     .all(),
                             mallory.describeLogDirs(List.of(1)).allDescriptions(),
+                            mallory.abortTransaction(new AbortTransactionSpec(partition, 1, (short) 0, 0))
+                                    .all(),
                             mallory.electLeaders(ElectionType.PREFERRED, Set.of(partition))
                                     .all(),
                             mallory.electLeaders(ElectionType.PREFERRED, null).all(),

@@ -16,7 +16,8 @@ class TransactionDifferentialTest extends DifferentialTest {
                 ApiKeys.TXN_OFFSET_COMMIT,
                 ApiKeys.END_TXN,
                 ApiKeys.DESCRIBE_TRANSACTIONS,
-                ApiKeys.LIST_TRANSACTIONS);
+                ApiKeys.LIST_TRANSACTIONS,
+                ApiKeys.WRITE_TXN_MARKERS);
     }
 
     /** A producer of one partition. In the highest versions it follows KIP-890. */
@@ -98,6 +99,16 @@ class TransactionDifferentialTest extends DifferentialTest {
             open = false;
         }
 
+        Side.Call abortAsOperator(int partition, int markerEpoch) {
+            return side.request(
+                    ApiKeys.WRITE_TXN_MARKERS,
+                    "{markers: [{producerId: ?, producerEpoch: ?, topics: [{name: ?, partitionIndexes: [?]}]}]}",
+                    producerId,
+                    markerEpoch,
+                    topic.name(),
+                    partition);
+        }
+
         Side.Call describe() {
             return side.request(ApiKeys.DESCRIBE_TRANSACTIONS, "{transactionalIds: [?]}", id);
         }
@@ -116,6 +127,21 @@ class TransactionDifferentialTest extends DifferentialTest {
 
     private static Producer producer(Side side) {
         return new Producer(side, "p", side.createTopic("a", 1), 600_000);
+    }
+
+    @Test
+    void abortByAnOperator() throws Exception {
+        compare(side -> {
+            Producer producer = producer(side);
+            producer.adopt(init(side, producer.id, 600_000).get());
+            producer.write();
+            producer.abortAsOperator(0, producer.epoch - 1).compare("old epoch");
+            producer.abortAsOperator(1, producer.epoch).compare("unknown partition");
+            producer.abortAsOperator(0, producer.epoch).compare("abort");
+            side.fetch(producer.topic, 0, 0, 1)
+                    .until(response -> response.findValue("lastStableOffset").asLong() == 2)
+                    .compare("after the abort", TransactionDifferentialTest::skippedBatches);
+        });
     }
 
     @Test

@@ -28,6 +28,10 @@ import io.millrace.shaded.kafka.common.message.TxnOffsetCommitRequestData;
 import io.millrace.shaded.kafka.common.message.TxnOffsetCommitRequestData.TxnOffsetCommitRequestPartition;
 import io.millrace.shaded.kafka.common.message.TxnOffsetCommitRequestData.TxnOffsetCommitRequestTopic;
 import io.millrace.shaded.kafka.common.message.TxnOffsetCommitResponseData;
+import io.millrace.shaded.kafka.common.message.WriteTxnMarkersRequestData;
+import io.millrace.shaded.kafka.common.message.WriteTxnMarkersRequestData.WritableTxnMarker;
+import io.millrace.shaded.kafka.common.message.WriteTxnMarkersRequestData.WritableTxnMarkerTopic;
+import io.millrace.shaded.kafka.common.message.WriteTxnMarkersResponseData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import io.millrace.shaded.kafka.common.record.internal.MemoryRecords;
 import io.millrace.shaded.kafka.common.record.internal.SimpleRecord;
@@ -42,12 +46,14 @@ import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
 import java.util.UUID;
+import org.apache.kafka.clients.admin.AbortTransactionSpec;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.ListConsumerGroupOffsetsOptions;
 import org.apache.kafka.clients.admin.ListOffsetsOptions;
 import org.apache.kafka.clients.admin.ListTransactionsOptions;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.clients.admin.ProducerState;
 import org.apache.kafka.clients.admin.TransactionListing;
 import org.apache.kafka.clients.admin.TransactionState;
 import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
@@ -59,6 +65,7 @@ import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.GroupNotEmptyException;
 import org.apache.kafka.common.errors.InvalidProducerEpochException;
+import org.apache.kafka.common.errors.InvalidTxnStateException;
 import org.apache.kafka.common.errors.ProducerFencedException;
 import org.apache.kafka.common.errors.TransactionalIdNotFoundException;
 import org.apache.kafka.common.serialization.StringDeserializer;
@@ -230,6 +237,62 @@ class KafkaTransactionsTest {
         assertThatThrownBy(() ->
                         admin.describeTransactions(List.of("unused")).all().get())
                 .hasCauseInstanceOf(TransactionalIdNotFoundException.class);
+    }
+
+    /** The steps of {@code kafka-transactions abort}. */
+    @Test
+    void abortInOnePartitionAbortsTheWholeTransaction() throws Exception {
+        try (var producer = producer(Map.of("transactional.id", name, "transaction.timeout.ms", "900000"));
+                var plain = producer(Map.of())) {
+            producer.initTransactions();
+            begin(producer, "aborted");
+            send(producer, 1, "aborted");
+            send(plain, 0, "blocked");
+            ProducerState open = openTransaction();
+            int coordinatorEpoch = open.coordinatorEpoch().orElseThrow();
+
+            assertThatThrownBy(() -> abort(open.producerId(), open.producerEpoch() + 1, coordinatorEpoch))
+                    .hasCauseInstanceOf(InvalidProducerEpochException.class);
+            assertThatThrownBy(() -> abort(Long.MAX_VALUE, open.producerEpoch(), coordinatorEpoch))
+                    .hasCauseInstanceOf(InvalidTxnStateException.class);
+            assertThat(latest(IsolationLevel.READ_COMMITTED)).isZero();
+
+            abort(open.producerId(), open.producerEpoch(), coordinatorEpoch);
+
+            assertThat(committed(0)).containsExactly("blocked");
+            assertThat(committed(1)).isEmpty();
+            assertThatThrownBy(producer::commitTransaction).isInstanceOf(ProducerFencedException.class);
+        }
+    }
+
+    @Test
+    void markerRequestsOtherThanOneAbortChangeNothing() throws Exception {
+        OldProducer producer = new OldProducer();
+        assertThat(producer.add(3, 0)).containsExactly(Errors.NONE);
+        assertThat(producer.write(0, "a")).isEqualTo(Errors.NONE);
+
+        assertThat(producer.writeMarker(true, 0)).containsExactly(Errors.INVALID_REQUEST);
+        assertThat(producer.writeMarker(false, 0, 1)).containsExactly(Errors.INVALID_REQUEST, Errors.INVALID_REQUEST);
+        assertThat(producer.writeMarker(false, 1)).containsExactly(Errors.INVALID_TXN_STATE);
+        assertThat(producer.writeMarker(false, 2)).containsExactly(Errors.UNKNOWN_TOPIC_OR_PARTITION);
+        assertThat(producer.end(3, true)).isEqualTo(Errors.NONE);
+        assertThat(producer.writeMarker(false, 0)).containsExactly(Errors.INVALID_TXN_STATE);
+
+        assertThat(committed(0)).containsExactly("a");
+    }
+
+    /** Returns the producer whose open transaction starts at offset 0 of partition 0. */
+    private ProducerState openTransaction() throws Exception {
+        TopicPartition partition = new TopicPartition(name, 0);
+        return admin.describeProducers(List.of(partition)).partitionResult(partition).get().activeProducers().stream()
+                .filter(producer -> producer.currentTransactionStartOffset().orElse(-1) == 0)
+                .findFirst()
+                .orElseThrow();
+    }
+
+    private void abort(long producerId, int epoch, int coordinatorEpoch) throws Exception {
+        var spec = new AbortTransactionSpec(new TopicPartition(name, 0), producerId, (short) epoch, coordinatorEpoch);
+        admin.abortTransaction(spec).all().get();
     }
 
     @Test
@@ -535,6 +598,20 @@ class KafkaTransactionsTest {
                     .partitionResponses()
                     .get(0)
                     .errorCode());
+        }
+
+        List<Errors> writeMarker(boolean commit, Integer... partitions) throws IOException {
+            var topic = new WritableTxnMarkerTopic().setName(name).setPartitionIndexes(List.of(partitions));
+            var marker = new WritableTxnMarker()
+                    .setProducerId(id)
+                    .setProducerEpoch(epoch)
+                    .setTransactionResult(commit)
+                    .setTopics(List.of(topic));
+            var request = new WriteTxnMarkersRequestData().setMarkers(List.of(marker));
+            var response = client.call(request, 1, WriteTxnMarkersResponseData.class);
+            return response.markers().get(0).topics().get(0).partitions().stream()
+                    .map(result -> Errors.forCode(result.errorCode()))
+                    .toList();
         }
 
         Errors end(int version, boolean commit) throws IOException {
