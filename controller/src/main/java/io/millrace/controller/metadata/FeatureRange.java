@@ -19,6 +19,9 @@ public record FeatureRange(int min, int max) {
     /** The level from which a transaction coordinator can check a producer's epoch before an operator's abort. */
     public static final int CHECKED_ABORT_LEVEL = 5;
 
+    /** The level from which a partition's leader can report the timestamps of open transactions. */
+    public static final int PRODUCER_TIMESTAMPS_LEVEL = 5;
+
     /** The levels that this build supports. */
     public static final FeatureRange SUPPORTED = new FeatureRange(4, 5);
 

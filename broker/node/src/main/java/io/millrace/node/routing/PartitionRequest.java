@@ -140,10 +140,14 @@ public sealed interface PartitionRequest {
     }
 
     /** Lists the partition's producers. The response is a {@link PartitionReply.Producers}. */
-    record DescribeProducers() implements PartitionRequest {
+    record DescribeProducers(boolean withTimestamps) implements PartitionRequest {
+        public DescribeProducers() {
+            this(false);
+        }
+
         @Override
         public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {
-            return new PartitionCommand.DescribeProducers(requestId, replyTo);
+            return new PartitionCommand.DescribeProducers(requestId, withTimestamps, replyTo);
         }
     }
 

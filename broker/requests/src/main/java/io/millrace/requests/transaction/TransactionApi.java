@@ -78,8 +78,10 @@ public final class TransactionApi {
      * A producer that a partition remembers.
      *
      * @param openFirstOffset the first offset of its open transaction, or -1
+     * @param openTimestampMillis the timestamp of that transaction's last batch, or -1 if it is unknown
      */
-    public record ActiveProducer(long producerId, short epoch, int lastSequence, long openFirstOffset) {}
+    public record ActiveProducer(
+            long producerId, short epoch, int lastSequence, long openFirstOffset, long openTimestampMillis) {}
 
     /** A request to end a producer's transaction in one partition. */
     public record Marker(NamedPartition partition, long producerId, short epoch, boolean commit) {}
@@ -380,13 +382,18 @@ public final class TransactionApi {
     public CompletionStage<List<ActiveProducer>> describeProducers(
             String topic, int partition, RequestContext context) {
         access.require(context, Operation.READ, Resource.topic(topic));
+        boolean withTimestamps = topics.metadata().featureLevel() >= FeatureRange.PRODUCER_TIMESTAMPS_LEVEL;
         return gateway.as(access.owner(context), context.listener())
-                .send(target(topic, partition), new PartitionRequest.DescribeProducers(), deadline(context))
+                .send(target(topic, partition), new PartitionRequest.DescribeProducers(withTimestamps), deadline(context))
                 .response()
                 .thenApply(reply -> ((PartitionReply.Producers) reply)
                         .producers().stream()
                                 .map(one -> new ActiveProducer(
-                                        one.producerId(), one.epoch(), one.lastSequence(), one.openFirstOffset()))
+                                        one.producerId(),
+                                        one.epoch(),
+                                        one.lastSequence(),
+                                        one.openFirstOffset(),
+                                        one.openTimestampMillis()))
                                 .toList());
     }
 

@@ -41,10 +41,13 @@ public final class TransactionIndex {
     private record Pending(
             long index, @Nullable TransactionUpdate update, @Nullable LogTime time, @Nullable Eviction eviction) {}
 
+    /** An open transaction with the timestamp of its last batch. Snapshots omit the timestamp, so it can be -1. */
+    private record Open(OpenTransaction transaction, long timestampMillis) {}
+
     /** The committed producers, least recently updated first. */
     private Map<Long, TransactionalProducer> committed = new LinkedHashMap<>();
     /** The committed open transactions, by first offset. */
-    private final TreeMap<Long, OpenTransaction> open = new TreeMap<>();
+    private final TreeMap<Long, Open> open = new TreeMap<>();
 
     private AbortLog aborts = new AbortLog();
     private long timeMillis;
@@ -64,7 +67,7 @@ public final class TransactionIndex {
 
     /** Returns the open transactions, oldest first. */
     public List<OpenTransaction> open() {
-        return List.copyOf(open.values());
+        return open.values().stream().map(Open::transaction).toList();
     }
 
     public int openCount() {
@@ -96,6 +99,10 @@ public final class TransactionIndex {
                 all.put(id, new ProducerDescription(id, state.epoch(), lastSequence, state.firstOffset(), lastOffset));
             }
         });
+        for (Open each : open.values()) {
+            all.computeIfPresent(
+                    each.transaction().producerId(), (id, producer) -> producer.withTimestamp(each.timestampMillis()));
+        }
         return List.copyOf(all.values());
     }
 
@@ -184,7 +191,8 @@ public final class TransactionIndex {
         TransactionalProducer before = committed.getOrDefault(id, TransactionalProducer.UNKNOWN);
         committed.remove(id);
         open.remove(before.firstOffset());
-        put(id, before.after(update, timeMillis));
+        long timestampMillis = update instanceof TransactionUpdate.Write write ? write.timestampMillis() : -1;
+        put(id, before.after(update, timeMillis), timestampMillis);
         if (before.isOpen()
                 && update instanceof TransactionUpdate.End end
                 && !end.marker().commit()) {
@@ -199,12 +207,11 @@ public final class TransactionIndex {
         }
     }
 
-    private void put(long id, TransactionalProducer state) {
+    private void put(long id, TransactionalProducer state, long timestampMillis) {
         committed.put(id, state);
         if (state.isOpen()) {
-            open.put(
-                    state.firstOffset(),
-                    new OpenTransaction(id, state.epoch(), state.firstOffset(), state.lastOffset()));
+            var transaction = new OpenTransaction(id, state.epoch(), state.firstOffset(), state.lastOffset());
+            open.put(state.firstOffset(), new Open(transaction, timestampMillis));
         }
     }
 
@@ -295,7 +302,7 @@ public final class TransactionIndex {
     /** Reads the output of {@link #writeTo} into a new index. */
     void readFrom(ByteReader from) {
         for (long remaining = from.count(8 + TransactionalProducer.BYTES); remaining > 0; remaining--) {
-            put(from.get(8), TransactionalProducer.readFrom(from));
+            put(from.get(8), TransactionalProducer.readFrom(from), -1);
         }
         aborts = AbortLog.readFrom(from);
     }

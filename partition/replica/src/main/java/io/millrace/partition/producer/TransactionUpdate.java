@@ -10,8 +10,13 @@ public sealed interface TransactionUpdate {
 
     long lastOffset();
 
-    /** Records of a transaction, at an inclusive range of offsets. */
-    record Write(long producerId, short epoch, long firstOffset, long lastOffset) implements TransactionUpdate {}
+    /**
+     * Records of a transaction, at an inclusive range of offsets.
+     *
+     * @param timestampMillis the largest timestamp in their batch, or -1
+     */
+    record Write(long producerId, short epoch, long firstOffset, long lastOffset, long timestampMillis)
+            implements TransactionUpdate {}
 
     /** A marker and its offset. */
     record End(TransactionMarker marker, long lastOffset) implements TransactionUpdate {

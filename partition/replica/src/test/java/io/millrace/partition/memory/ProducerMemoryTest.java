@@ -323,7 +323,7 @@ class ProducerMemoryTest {
         }
 
         void begin(long producer) {
-            append(batch(producer, 0), List.of(new TransactionUpdate.Write(producer, (short) 0, offset, offset)));
+            append(batch(producer, 0), List.of(new TransactionUpdate.Write(producer, (short) 0, offset, offset, -1)));
         }
 
         void end(long producer, boolean commits) {

@@ -84,7 +84,7 @@ class TransactionIndexTest {
         boolean isMarker = random.nextInt(3) == 0;
         TransactionUpdate update = isMarker
                 ? new End(new TransactionMarker(producer, EPOCH, number, random.nextBoolean()), log.size())
-                : new Write(producer, EPOCH, log.size(), log.size());
+                : new Write(producer, EPOCH, log.size(), log.size(), -1);
         WriteVerdict verdict = state.proposeTransactional(update, number, Optional.empty(), SequencePolicy.STRICT);
         if (number > ended) {
             assertThat(verdict).isEqualTo(new WriteVerdict.Append(log.size(), List.of()));
@@ -158,6 +158,15 @@ class TransactionIndexTest {
     }
 
     @Example
+    void openTransactionHasTheTimestampOfItsLastBatch() {
+        submit(new Write(7, EPOCH, 0, 0, 100), 1, Optional.empty());
+        submit(new Write(7, EPOCH, 1, 1, 200), 1, Optional.empty());
+        assertThat(state.describeProducers()).containsExactly(new ProducerDescription(7, EPOCH, -1, 0, 1, 200));
+        end(new TransactionMarker(7, EPOCH, 1, true));
+        assertThat(state.describeProducers()).containsExactly(new ProducerDescription(7, EPOCH, -1, -1, -1, -1));
+    }
+
+    @Example
     void batchOutsideATransactionCannotFenceATransactionalProducer() {
         ProducerBatch forged = new ProducerBatch(7, Short.MAX_VALUE, 0, 1);
         state.onAppended(
@@ -218,7 +227,7 @@ class TransactionIndexTest {
         state = new ProducerState(Optional.empty());
         write(9, 0, 1, 0);
         for (int number = 1; number <= TransactionIndex.ABORTED_MAX; number++) {
-            submit(new Write(7, EPOCH, offset, offset), number, Optional.empty());
+            submit(new Write(7, EPOCH, offset, offset, -1), number, Optional.empty());
             end(new TransactionMarker(7, EPOCH, number, false));
         }
         assertThat(write(8, 0, 1, 0))
@@ -236,7 +245,7 @@ class TransactionIndexTest {
 
     private WriteVerdict write(long producer, int epoch, long number, int sequence) {
         return submit(
-                new Write(producer, (short) epoch, offset, offset),
+                new Write(producer, (short) epoch, offset, offset, -1),
                 number,
                 Optional.of(new ProducerBatch(producer, (short) epoch, sequence, 1)));
     }

@@ -163,7 +163,7 @@ class TransactionalProduceTest {
     }
 
     private List<ProducerDescription> producers(ActorRef<PartitionCommand> leader) {
-        leader.tell(new PartitionCommand.DescribeProducers(0, replies.getRef()));
+        leader.tell(new PartitionCommand.DescribeProducers(0, false, replies.getRef()));
         return ((PartitionReply.Producers) reply()).producers();
     }
 

@@ -259,8 +259,11 @@ public sealed interface PartitionCommand extends ReplicaMessage {
     /**
      * Lists the producers that the leader tracks. Replies: {@link PartitionReply.Producers},
      * {@link PartitionReply.NotLeader}, {@link PartitionReply.ReplicaFailed}.
+     *
+     * @param withTimestamps whether the reply has the timestamps of open transactions; needs feature level 5
      */
-    record DescribeProducers(long requestId, ActorRef<PartitionReply> replyTo) implements Request {}
+    record DescribeProducers(long requestId, boolean withTimestamps, ActorRef<PartitionReply> replyTo)
+            implements Request {}
 
     /**
      * Commits a seal, as {@code standby.proto} describes. Replies: {@link PartitionReply.Offsets},

@@ -11,7 +11,7 @@ import java.util.List;
 /** The encoding of producer state in the messages of {@link ReplicaSerializer}. */
 final class ProducerWireFormat {
     static final int DUPLICATE_BYTES = Integer.BYTES + Long.BYTES;
-    static final int PRODUCER_BYTES = Short.BYTES + Integer.BYTES + 3 * Long.BYTES;
+    static final int PRODUCER_BYTES = Short.BYTES + Integer.BYTES + 4 * Long.BYTES;
 
     private ProducerWireFormat() {}
 
@@ -73,19 +73,33 @@ final class ProducerWireFormat {
         };
     }
 
+    /** Returns whether the list needs the layout of feature level 5. */
+    static boolean hasTimestamps(List<ProducerDescription> producers) {
+        return producers.stream().anyMatch(producer -> producer.openTimestampMillis() != -1);
+    }
+
     static void putProducers(ByteBuffer to, List<ProducerDescription> producers) {
+        boolean withTimestamps = hasTimestamps(producers);
         to.putInt(producers.size());
         for (ProducerDescription producer : producers) {
             to.putLong(producer.producerId()).putShort(producer.epoch()).putInt(producer.lastSequence());
             to.putLong(producer.openFirstOffset()).putLong(producer.openLastOffset());
+            if (withTimestamps) {
+                to.putLong(producer.openTimestampMillis());
+            }
         }
     }
 
-    static List<ProducerDescription> getProducers(ByteBuffer from) {
+    static List<ProducerDescription> getProducers(ByteBuffer from, boolean withTimestamps) {
         List<ProducerDescription> producers = new ArrayList<>();
         for (int remaining = from.getInt(); remaining > 0; remaining--) {
             producers.add(new ProducerDescription(
-                    from.getLong(), from.getShort(), from.getInt(), from.getLong(), from.getLong()));
+                    from.getLong(),
+                    from.getShort(),
+                    from.getInt(),
+                    from.getLong(),
+                    from.getLong(),
+                    withTimestamps ? from.getLong() : -1));
         }
         return producers;
     }

@@ -34,7 +34,9 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
     private static final String PRODUCE_TIMED = "pw";
     private static final String PRODUCE_IMPORTED = "pi";
     private static final String DESCRIBE_PRODUCERS = "dp";
+    private static final String DESCRIBE_PRODUCERS_WITH_TIMESTAMPS = "dp2";
     private static final String PRODUCERS = "rdp";
+    private static final String PRODUCERS_WITH_TIMESTAMPS = "rdp2";
     private static final String FETCH = "f3";
     private static final String CANCEL_FETCH = "fa";
     private static final String GET_OFFSETS = "o2";
@@ -81,10 +83,10 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             }
             String plain = produce.hashes().sizeBytes() == 0 ? PRODUCE : PRODUCE_HASHED;
             return produce.transactionNumber() == 0 ? plain : PRODUCE_IN_TRANSACTION;
-        } else if (message instanceof PartitionCommand.DescribeProducers) {
-            return DESCRIBE_PRODUCERS;
-        } else if (message instanceof PartitionReply.Producers) {
-            return PRODUCERS;
+        } else if (message instanceof PartitionCommand.DescribeProducers describe) {
+            return describe.withTimestamps() ? DESCRIBE_PRODUCERS_WITH_TIMESTAMPS : DESCRIBE_PRODUCERS;
+        } else if (message instanceof PartitionReply.Producers reply) {
+            return ProducerWireFormat.hasTimestamps(reply.producers()) ? PRODUCERS_WITH_TIMESTAMPS : PRODUCERS;
         } else if (message instanceof PartitionCommand.Fetch) {
             return FETCH;
         } else if (message instanceof PartitionCommand.CancelFetch) {
@@ -309,11 +311,13 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
                 return new PartitionCommand.Produce(
                         id, batches, records, hashes, number, timed, imported, SequencePolicy.STRICT, replyTo);
             }
-            case DESCRIBE_PRODUCERS -> {
-                return new PartitionCommand.DescribeProducers(id, getRef(from));
+            case DESCRIBE_PRODUCERS, DESCRIBE_PRODUCERS_WITH_TIMESTAMPS -> {
+                boolean withTimestamps = manifest.equals(DESCRIBE_PRODUCERS_WITH_TIMESTAMPS);
+                return new PartitionCommand.DescribeProducers(id, withTimestamps, getRef(from));
             }
-            case PRODUCERS -> {
-                return new PartitionReply.Producers(id, ProducerWireFormat.getProducers(from));
+            case PRODUCERS, PRODUCERS_WITH_TIMESTAMPS -> {
+                boolean withTimestamps = manifest.equals(PRODUCERS_WITH_TIMESTAMPS);
+                return new PartitionReply.Producers(id, ProducerWireFormat.getProducers(from, withTimestamps));
             }
             case FETCH -> {
                 return new PartitionCommand.Fetch(

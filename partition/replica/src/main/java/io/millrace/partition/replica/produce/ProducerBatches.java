@@ -57,7 +57,11 @@ public final class ProducerBatches {
         return batch.isControl()
                 ? new TransactionUpdate.End(TransactionMarker.of(batch), baseOffset)
                 : new TransactionUpdate.Write(
-                        batch.producerId(), batch.producerEpoch(), baseOffset, baseOffset + recordCount - 1);
+                        batch.producerId(),
+                        batch.producerEpoch(),
+                        baseOffset,
+                        baseOffset + recordCount - 1,
+                        batch.maxTimestampMillis());
     }
 
     private static Bytes bytesOf(Payload payload) {

@@ -231,7 +231,10 @@ public final class WriteHandler {
         } else if (!replica.isServing()) {
             request.replyTo().tell(new PartitionReply.NotLeader(id, replica.leader()));
         } else {
-            request.replyTo().tell(new PartitionReply.Producers(id, admission.describeProducers()));
+            var producers = admission.describeProducers().stream()
+                    .map(producer -> request.withTimestamps() ? producer : producer.withTimestamp(-1))
+                    .toList();
+            request.replyTo().tell(new PartitionReply.Producers(id, producers));
         }
     }
 

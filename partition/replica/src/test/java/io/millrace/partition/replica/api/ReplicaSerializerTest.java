@@ -70,8 +70,10 @@ class ReplicaSerializerTest {
                 new PartitionCommand.Fetch(2, 3, 4, 5, 6, new ReadMode(true, false), 0, 7, replies.getRef()),
                 new PartitionCommand.Fetch(2, 3, 4, 5, 6, new ReadMode(true, true, true, true), replies.getRef()),
                 new PartitionCommand.Produce(1, payload, 3, Payload.EMPTY, 9, replies.getRef()),
-                new PartitionCommand.DescribeProducers(1, replies.getRef()),
+                new PartitionCommand.DescribeProducers(1, false, replies.getRef()),
                 new PartitionReply.Producers(1, List.of(new ProducerDescription(2, (short) 3, 4, 5, 6))),
+                new PartitionCommand.DescribeProducers(1, true, replies.getRef()),
+                new PartitionReply.Producers(1, List.of(new ProducerDescription(2, (short) 3, 4, 5, 6, 7))),
                 rejected(SequenceVerdict.TransactionEnded.TRANSACTION_ENDED),
                 rejected(new SequenceVerdict.TooManyTransactions(true, 8)),
                 rejected(new SequenceVerdict.TooManyTransactions(false, 8)),
@@ -156,8 +158,8 @@ class ReplicaSerializerTest {
                 .distinct()
                 .toList();
         assertThat(String.join(" ", manifests))
-                .isEqualTo(
-                        "O p pw pi rp4 ph f3 pt dp rdp rs fa o2 s d t rt rtn c rc rp2 rp3 rf ro2 rn rr rl ru rd ri rx");
+                .isEqualTo("O p pw pi rp4 ph f3 pt dp rdp dp2 rdp2 rs fa o2 s d t rt rtn c rc rp2 rp3 rf ro2 rn rr rl"
+                        + " ru rd ri rx");
     }
 
     @Test

@@ -94,7 +94,7 @@ final class TransactionAdminHandlers {
                                 .setProducerId(producer.producerId())
                                 .setProducerEpoch(producer.epoch())
                                 .setLastSequence(producer.lastSequence())
-                                .setLastTimestamp(ABSENT)
+                                .setLastTimestamp(producer.openTimestampMillis())
                                 .setCoordinatorEpoch(COORDINATOR_EPOCH)
                                 .setCurrentTxnStartOffset(producer.openFirstOffset()))
                         .toList()),

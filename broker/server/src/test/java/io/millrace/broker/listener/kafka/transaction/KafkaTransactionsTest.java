@@ -265,6 +265,16 @@ class KafkaTransactionsTest {
         }
     }
 
+    /** Without the timestamp, {@code find-hanging} would report transactions that end while it runs. */
+    @Test
+    void openTransactionHasTheTimestampOfItsLastBatch() throws Exception {
+        OldProducer producer = new OldProducer();
+        assertThat(producer.add(3, 0)).containsExactly(Errors.NONE);
+        assertThat(producer.write(0, "a")).isEqualTo(Errors.NONE);
+
+        assertThat(openTransaction().lastTimestamp()).isEqualTo(42);
+    }
+
     @Test
     void markerRequestsOtherThanOneAbortChangeNothing() throws Exception {
         OldProducer producer = new OldProducer();
