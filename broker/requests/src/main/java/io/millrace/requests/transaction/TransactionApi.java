@@ -383,8 +383,9 @@ public final class TransactionApi {
             String topic, int partition, RequestContext context) {
         access.require(context, Operation.READ, Resource.topic(topic));
         boolean withTimestamps = topics.metadata().featureLevel() >= FeatureRange.PRODUCER_TIMESTAMPS_LEVEL;
+        var request = new PartitionRequest.DescribeProducers(withTimestamps);
         return gateway.as(access.owner(context), context.listener())
-                .send(target(topic, partition), new PartitionRequest.DescribeProducers(withTimestamps), deadline(context))
+                .send(target(topic, partition), request, deadline(context))
                 .response()
                 .thenApply(reply -> ((PartitionReply.Producers) reply)
                         .producers().stream()
