@@ -116,9 +116,11 @@ final class MessageIndex {
                 : failedBySource.values().stream().mapToInt(Set::size).sum();
     }
 
-    /** Adds a message with a higher sequence than all others. */
+    /** Adds a message with a higher sequence than all others. A lease keeps the times that an earlier index gave it. */
     void add(MessageRange message, long nowMillis) {
-        message.dueMillis = Long.MAX_VALUE; // it may have been scheduled in an earlier index
+        long dueMillis = message.dueMillis;
+        long leasedAtMillis = message.leasedAtMillis;
+        message.dueMillis = Long.MAX_VALUE; // It is not scheduled in this index yet.
 
         redrivenCount += message.stored.getDeadLetterTopicId() == 0 ? 0 : 1;
         flows.add(message);
@@ -127,6 +129,10 @@ final class MessageIndex {
                     .addLast(message);
         }
         link(message, nowMillis);
+        if (message.status() == Status.LEASED && dueMillis != Long.MAX_VALUE) {
+            message.leasedAtMillis = leasedAtMillis;
+            timers.schedule(message, dueMillis);
+        }
     }
 
     /** Replaces a range with its parts, which keep its times. */

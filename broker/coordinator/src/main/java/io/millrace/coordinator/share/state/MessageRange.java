@@ -134,6 +134,7 @@ final class MessageRange implements Comparable<MessageRange> {
     MessageRange part(int from, int until) {
         MessageRange part = new MessageRange(messages.subList(from, until), delivery);
         part.dueMillis = dueMillis;
+        part.leasedAtMillis = leasedAtMillis;
         return part;
     }
 

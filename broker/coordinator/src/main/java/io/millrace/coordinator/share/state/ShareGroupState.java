@@ -127,9 +127,9 @@ final class ShareGroupState {
     }
 
     /**
-     * Returns the index, and builds it if necessary. Building it restarts the timers of all leases, so that their
-     * holders can outlast a failover. It is also built again after a change of settings, a reset or the deletion of a
-     * topic.
+     * Returns the index, and builds it if necessary. After a replay, that starts the timers of all leases, so that
+     * their holders can outlast a failover. The index is built again after a change of settings, a reset or the
+     * deletion of a topic, and the leases then keep their deadlines.
      */
     MessageIndex index() {
         if (index == null) {
@@ -378,6 +378,7 @@ final class ShareGroupState {
             index.transition(range, delivery, context.nowMillis);
         } else {
             range.delivery = delivery;
+            range.dueMillis = Long.MAX_VALUE; // The time of the previous state must not apply to a new lease.
         }
     }
 

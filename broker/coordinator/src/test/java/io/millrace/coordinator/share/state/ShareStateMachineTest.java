@@ -334,6 +334,37 @@ class ShareStateMachineTest {
     }
 
     @Test
+    void onlyAFailoverRestartsALeaseAndAChangeOfSettingsDoesNot() {
+        produce(0, 3);
+        join(Map.of());
+        acquire("a", 3);
+        advance(20_000);
+        failOver();
+        advance(20_000);
+        settle("a", Action.RENEW, 2);
+        send(ShareCommands.alter("g", Map.of("lease.ms", "60000")));
+
+        advance(9_999);
+        assertThat(progress().getSummary().getLeased()).isEqualTo(3);
+        advance(1);
+        assertThat(progress().getSummary().getLeased()).isOne();
+    }
+
+    @Test
+    void changeOfSettingsKeepsTheDeadlineOfALeasedRange() {
+        produce(0, 3);
+        join(Map.of());
+        acquire("a", 3);
+        advance(20_000);
+        send(ShareCommands.alter("g", Map.of("ordering", "key")));
+
+        advance(9_999);
+        assertThat(progress().getSummary().getLeased()).isEqualTo(3);
+        advance(1);
+        assertThat(progress().getSummary().getLeased()).isZero();
+    }
+
+    @Test
     void settlingAPartOfARangeKeepsTheLeaseOfTheRest() {
         produce(0, 10);
         join(Map.of("retry.backoff.ms", "0"));
