@@ -74,7 +74,7 @@ public final class MessageReader {
 
     /**
      * Reads messages, and returns their outcomes in the same order. The result never fails: if the read of a partition
-     * fails, its messages are {@link Missing#UNREAD}.
+     * fails, its messages are {@link Missing#UNREAD}, and the cause is logged.
      *
      * @param bytesMax the limit for each partition; its first message may exceed it
      * @param timeoutMillis present if partitions may be tiered. If the read of a partition fails or takes longer than
@@ -126,10 +126,9 @@ public final class MessageReader {
         CompletableFuture<?> start(int[] wanted, int bytesMax, OptionalLong timeoutMillis) {
             CompletableFuture<ReadResult> all = read(wanted, bytesMax, returnsWholeBatches);
             if (timeoutMillis.isEmpty()) {
-                return all.thenAccept(result -> accept(wanted, result));
+                return acceptOrLog(wanted, all);
             }
-            return all.orTimeout(timeoutMillis.getAsLong(), TimeUnit.MILLISECONDS)
-                    .thenAccept(result -> accept(wanted, result))
+            return acceptOrLog(wanted, all.orTimeout(timeoutMillis.getAsLong(), TimeUnit.MILLISECONDS))
                     .exceptionallyCompose(thrown -> {
                         if (ApiException.unwrap(thrown) instanceof ApiException known
                                 && known.error() instanceof PartitionError.RemoteStorageUnavailable outage) {
@@ -147,6 +146,14 @@ public final class MessageReader {
                         return readEach(newestFirst, bytesMax, timeout)
                                 .whenComplete((done, failure) -> timeout.cancel(false));
                     });
+        }
+
+        private CompletableFuture<Void> acceptOrLog(int[] wanted, CompletableFuture<ReadResult> read) {
+            return read.thenAccept(result -> accept(wanted, result)).whenComplete((done, thrown) -> {
+                if (thrown != null) {
+                    reader.logFailure("the messages of a share group", partition, thrown);
+                }
+            });
         }
 
         /**

@@ -1,6 +1,8 @@
 package io.millrace.coordinator.transfer;
 
 import io.millrace.common.memory.HeapBudget;
+import io.millrace.common.net.ClientText;
+import io.millrace.common.net.RateLimitedLog;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.transfer.model.ReadResult;
 import io.millrace.node.capacity.CapacityUsage;
@@ -32,6 +34,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * The reader with which coordinators get decoded records from any partition, by default only committed ones.
@@ -56,9 +59,12 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
     /** How often a read fetches again because the pool was full, before it fails. */
     private static final int REFETCHES_MAX = 8;
 
+    private static final int REASON_LENGTH_MAX = 1_000;
+
     private final TransferPool pool;
     private final TopicResolver topics;
     private final PartitionGateway gateway;
+    private final RateLimitedLog failures;
     private final boolean readCommitted;
 
     public PartitionReader(Supplier<ClusterMetadata> metadata, PartitionGateway gateway) {
@@ -66,24 +72,47 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
                 new TransferPool("internal-reader", HeapBudget.COORDINATOR_WORK.bytes() / 4),
                 new TopicResolver(metadata),
                 gateway.withoutMetrics(),
+                new RateLimitedLog(LoggerFactory.getLogger(PartitionReader.class)),
                 true);
     }
 
-    private PartitionReader(TransferPool pool, TopicResolver topics, PartitionGateway gateway, boolean readCommitted) {
+    private PartitionReader(
+            TransferPool pool,
+            TopicResolver topics,
+            PartitionGateway gateway,
+            RateLimitedLog failures,
+            boolean readCommitted) {
         this.pool = pool;
         this.topics = topics;
         this.gateway = gateway;
+        this.failures = failures;
         this.readCommitted = readCommitted;
     }
 
     /** Returns a reader that shares this one's threads and memory. */
     public PartitionReader withIsolation(boolean committedOnly) {
-        return new PartitionReader(pool, topics, gateway, committedOnly);
+        return new PartitionReader(pool, topics, gateway, failures, committedOnly);
     }
 
     @Override
     public PartitionReader as(Owner owner) {
-        return new PartitionReader(pool, topics, gateway.as(owner), readCommitted);
+        return new PartitionReader(pool, topics, gateway.as(owner), failures, readCommitted);
+    }
+
+    /**
+     * Logs a failed read whose cause the caller does not pass on. All readers that derive from the same one share a
+     * rate limit.
+     *
+     * @param content what was read, such as "the messages of a share group"
+     */
+    public void logFailure(String content, PartitionKey partition, Throwable thrown) {
+        Throwable cause = ApiException.unwrap(thrown);
+        String reason = cause instanceof ApiException ? ApiException.describe(cause) : cause.toString();
+        failures.warn(
+                "Cannot read {} from {}, and will retry: {}",
+                content,
+                topics.target(partition).map(PartitionTarget::toString).orElseGet(partition::toString),
+                ClientText.escape(reason, REASON_LENGTH_MAX));
     }
 
     /** Returns the bytes in progress. */

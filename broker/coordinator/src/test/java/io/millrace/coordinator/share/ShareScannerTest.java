@@ -3,6 +3,9 @@ package io.millrace.coordinator.share;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -53,6 +56,9 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.slf4j.LoggerFactory;
 
 /** Tests scans and rescans of a stubbed partition, whose batches have ten records. */
 @Timeout(60)
@@ -204,6 +210,32 @@ class ShareScannerTest {
         assertThat(outcomes.subList(0, 2)).containsOnly(MessageReader.Missing.UNREAD);
         assertThat(outcomes.subList(2, 4)).hasOnlyElementsOfType(MessageReader.Found.class);
         assertThat(localStarts).containsOnly(Map.entry(PARTITION, 1_000L));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void failedReadOfPayloadsIsLoggedWithItsPartitionAndCause(boolean tiered) {
+        localStart = 1_000;
+        ListAppender<ILoggingEvent> lines = new ListAppender<>();
+        lines.start();
+        Logger logger = (Logger) LoggerFactory.getLogger(PartitionReader.class);
+        logger.addAppender(lines);
+
+        var outcomes = new MessageReader(reader.as(Owner.NONE), true)
+                .read(
+                        List.of(new MessageLocation(PARTITION, 5)),
+                        1 << 20,
+                        tiered ? OptionalLong.of(50_000) : OptionalLong.empty())
+                .toCompletableFuture()
+                .join();
+        logger.detachAppender(lines);
+
+        assertThat(outcomes).containsExactly(MessageReader.Missing.UNREAD);
+        assertThat(lines.list)
+                .extracting(ILoggingEvent::getFormattedMessage)
+                .singleElement()
+                .asString()
+                .contains("share group from t-0", "down");
     }
 
     @Test
