@@ -21,8 +21,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Tests that routes and share groups stay within the rights and quotas of their owners. Each test has a user, $U, with
- * all rights on its own name prefix. A quota of one byte per second admits one record and then nothing for minutes.
+ * Tests the rights and quotas with which routes, share groups and scheduled messages run. Each test has a user, $U,
+ * with all rights on its own name prefix. A quota of one byte per second admits one record, then nothing for minutes.
  */
 @Tag("slow")
 @Timeout(60)
@@ -114,6 +114,27 @@ class BackgroundWorkTest {
         assertThat(call(admin, "ResumeRoute", "{'name':'$U.r','takeOwnership':true}"))
                 .contains("User:admin", "RUNNING");
         awaitSize("b", 1);
+    }
+
+    @Test
+    void rulesOfADeletedUserApplyToACertificateWithItsName() throws Exception {
+        call(admin, "CreateAcls", denial("READ", "b"));
+        call(admin, "DeleteUser", "{'name':'$U'}");
+
+        var certified = new AnyRequestClient(broker, Optional.empty(), Optional.of(broker.issueClient(user)));
+        call(certified, "Fetch", "{'topic':'$U.a'}");
+        assertThat(send(certified, "Fetch", "{'topic':'$U.b'}")).contains("NOT_AUTHORIZED");
+    }
+
+    /** If the denial takes longer than the delay, the test still passes, but proves less. */
+    @Test
+    void delayedMessageIsDeliveredAfterItsSenderHasLostTheRightToWrite() throws Exception {
+        String delayed = "{'topic':'$U.a','messages':[{'delayMillis':1500,'record':" + record() + "}]}";
+        call(eve, "ScheduleMessages", delayed);
+        call(admin, "CreateAcls", denial("WRITE", "a"));
+
+        assertThat(send(eve, "ScheduleMessages", delayed)).contains("NOT_AUTHORIZED");
+        awaitSize("a", 1);
     }
 
     @ParameterizedTest

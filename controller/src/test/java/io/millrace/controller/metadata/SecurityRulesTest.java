@@ -8,6 +8,7 @@ import static io.millrace.controller.metadata.SecurityRejection.LAST_SUPER_USER;
 import static io.millrace.controller.metadata.SecurityRejection.SUPER_USER_REQUIRED;
 import static io.millrace.controller.metadata.SecurityRejection.TOO_MANY_ACLS;
 import static io.millrace.controller.metadata.SecurityRejection.TOO_MANY_QUOTAS;
+import static io.millrace.controller.metadata.SecurityRejection.TOO_MANY_REVOCATIONS;
 import static io.millrace.controller.metadata.SecurityRejection.TOO_MANY_USERS;
 import static io.millrace.controller.metadata.SecurityRejection.UNKNOWN_USER;
 import static io.millrace.controller.metadata.SecurityRejection.USER_EXISTS;
@@ -22,8 +23,10 @@ import io.millrace.controller.metadata.SecurityChange.CreateInitialUsers;
 import io.millrace.controller.metadata.SecurityChange.CreateUser;
 import io.millrace.controller.metadata.SecurityChange.DeleteAcls;
 import io.millrace.controller.metadata.SecurityChange.DeleteUser;
+import io.millrace.controller.metadata.SecurityChange.SetRevoked;
 import io.millrace.controller.quorum.MetadataCodec;
 import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
@@ -290,6 +293,23 @@ class SecurityRulesTest {
         assertRejected(new CreateAcls(List.of(READ_ORDERS)), TOO_MANY_ACLS);
         assertRejected(connections("u", 1), TOO_MANY_QUOTAS);
         assertThat(apply(connections("u1", 2))).isEqualTo(CHANGED);
+    }
+
+    @Test
+    void atMost2000CertificatesAreRevoked() {
+        TreeSet<CertificateId> revoked = new TreeSet<>();
+        for (int serial = 1; serial < 2_000; serial++) {
+            revoked.add(CertificateId.parse(Integer.toString(serial), ""));
+        }
+        metadata = metadata.withSecurity(
+                new SecurityMetadata(new TreeMap<>(), new TreeSet<>(), new TreeMap<>(), revoked, true, List.of()));
+        CertificateId last = CertificateId.parse("a", "");
+        CertificateId another = CertificateId.parse("b", "");
+
+        assertThat(apply(new SetRevoked(last, true))).isEqualTo(CHANGED);
+        assertRejected(new SetRevoked(another, true), TOO_MANY_REVOCATIONS);
+        assertThat(apply(new SetRevoked(last, false))).isEqualTo(CHANGED);
+        assertThat(apply(new SetRevoked(another, true))).isEqualTo(CHANGED);
     }
 
     @Test

@@ -269,6 +269,18 @@ public class LogWriterTest {
         assertThat(storage.flushes()).isGreaterThan(before);
     }
 
+    /** A trim is a TRUNCATE_PREFIX entry. The excluded types are records, and the entries that only describe them. */
+    @ParameterizedTest
+    @EnumSource(
+            mode = Mode.EXCLUDE,
+            names = {"DATA", "DIGEST", "TIME"})
+    void controlEntrySurvivesAPowerLossUnderARelaxedPolicy(EntryType type) throws IOException {
+        var writer = writer(FlushPolicy.OS);
+        fsyncsFor(writer, EntryType.DATA);
+        fsyncsFor(writer, type);
+        assertThat(lastAfterCrash()).isEqualTo(new LogPosition(2, 1));
+    }
+
     @ParameterizedTest
     @EnumSource
     void cleanShutdownFlushesEverything(FlushPolicy.When when) throws IOException {

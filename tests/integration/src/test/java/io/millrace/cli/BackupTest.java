@@ -47,6 +47,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalInt;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -480,6 +481,36 @@ class BackupTest {
         restore(0, "--topic twice --point 1");
 
         assertThat(read(to, "twice", 0)).isEqualTo(first);
+    }
+
+    /** One topic sets min.insync.replicas, and the other follows the cluster's default, which the target takes over. */
+    @Test
+    @Tag("full")
+    void restoreAdaptsTheReplicasToASmallerCluster() {
+        try (EmbeddedCluster large = EmbeddedCluster.start(3);
+                MillraceClient client = large.client()) {
+            client.admin().createTopic("explicit", 1, 3, Map.of("min.insync.replicas", "3"));
+            client.admin().alterBrokerConfig(OptionalInt.empty(), Map.of("topic.min.insync.replicas", "2"), List.of());
+            client.admin().createTopic("inherits", 1, 3);
+            large.awaitMetadata();
+            send(client, record("explicit", "saved"), record("inherits", "saved"));
+            cli(0, "backup create --to " + directory + " -b " + large.bootstrap());
+        }
+        try (EmbeddedCluster small = EmbeddedCluster.start(1);
+                MillraceClient client = small.client()) {
+            String output = cli(0, "backup restore --from " + directory + " -b " + small.bootstrap());
+
+            assertThat(output).contains("topic explicit gets min.insync.replicas=1");
+            for (String topic : List.of("explicit", "inherits")) {
+                assertThat(output).contains("topic " + topic + " gets the replication factor 1 instead of 3");
+                assertThat(client.admin().describeTopic(topic).replicationFactor())
+                        .isOne();
+                send(client, record(topic, "new"));
+                assertThat(read(client, topic, 0))
+                        .extracting(StoredRecord::key)
+                        .containsExactly(Bytes.utf8("saved"), Bytes.utf8("new"));
+            }
+        }
     }
 
     @Test

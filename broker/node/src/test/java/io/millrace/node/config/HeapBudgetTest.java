@@ -1,14 +1,17 @@
 package io.millrace.node.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.withinPercentage;
 
 import io.millrace.common.memory.HeapBudget;
+import io.millrace.controller.api.PartitionAllowance;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.Optional;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -36,6 +39,23 @@ class HeapBudgetTest {
                 .sum();
         assertThat(output.lines()).hasSize(HeapBudget.values().length);
         assertThat(sum + HeapBudget.IDLE_BYTES).as(output).isLessThanOrEqualTo(heapMib << 20);
+    }
+
+    /** The figures of docs/scale.md and docs/limitations.md. The limits are proportional to the heap. */
+    @Test
+    void gibOfHeapRunsAbout5500ReplicasOfWhich2900MayBeTiered() {
+        PassivationSettings settings =
+                SettingsLoader.load(Optional.empty(), Map.of(), Map.of()).passivation();
+        double heapGib = HeapBudget.heapBytes() / (double) (1 << 30);
+        // Each assigned replica takes this memory, whether it runs or not.
+        double assignedBytes = heapGib * PartitionAllowance.HEAP_BYTES_PER_PASSIVE_REPLICA;
+
+        assertThat(settings.slots((long) (5_500 * assignedBytes)) / heapGib).isCloseTo(5_500, withinPercentage(5));
+        assertThat(settings.slots((long) (53_000 * assignedBytes)) / heapGib)
+                .as("active replicas beside 50,000 idle ones")
+                .isGreaterThan(3_000);
+        // The controller allows half of this maximum; see ControllerDecisionsTest.
+        assertThat(settings.activeReplicasMax() / heapGib / 2).isCloseTo(2_900, withinPercentage(5));
     }
 
     /** Prints what each budget may hold with the default settings, including the minimums of small heaps. */

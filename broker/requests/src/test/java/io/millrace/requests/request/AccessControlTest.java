@@ -13,11 +13,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 
 class AccessControlTest {
     private final List<String> lines = new ArrayList<>();
     private final CompletableFuture<Boolean> written = new CompletableFuture<>();
+    private boolean full;
 
     private final AuditLog.Output slowOutput = new AuditLog.Output() {
         @Override
@@ -30,13 +33,40 @@ class AccessControlTest {
             write(line);
             return written;
         }
+
+        @Override
+        public boolean isFull() {
+            return full;
+        }
     };
+
+    private final AccessControl access =
+            new AccessControl(Authorizer.ALLOW_ALL, new AuditLog(1, slowOutput, () -> {}), () -> ClusterRole.INITIAL);
+    private final RequestContext caller = RequestContext.anonymous(ConnectionId.UNKNOWN);
+
+    @Test
+    void changeIsNotMadeWhileTheAuditQueueIsFull() {
+        AtomicInteger changes = new AtomicInteger();
+        Supplier<CompletionStage<Integer>> request = () -> access.audited(
+                caller,
+                Resource.topic("orders"),
+                "delete-topic",
+                Map.of(),
+                () -> CompletableFuture.completedFuture(changes.incrementAndGet()));
+        written.complete(true);
+
+        full = true;
+        assertThatThrownBy(request::get).hasMessageContainingAll("BrokerNotReady", "audit log");
+        assertThat(changes).hasValue(0);
+        assertThat(lines).isEmpty();
+
+        full = false;
+        assertThat(request.get()).isCompletedWithValue(1);
+        assertThat(lines).hasSize(1);
+    }
 
     @Test
     void changeThatThrowsIsAnsweredOnlyAfterItsAuditLineIsWritten() {
-        var access = new AccessControl(
-                Authorizer.ALLOW_ALL, new AuditLog(1, slowOutput, () -> {}), () -> ClusterRole.INITIAL);
-        var caller = RequestContext.anonymous(ConnectionId.UNKNOWN);
         var rejection = new TopicError.UnknownTopic("orders").asException();
 
         CompletionStage<String> response =

@@ -590,6 +590,23 @@ class KafkaConnectionTest {
         assertThat(server.calls).hasSize(2);
     }
 
+    /** The quota of partition changes can ask for any time. */
+    @Test
+    void throttledRequestPausesItsConnectionForAtMost30Seconds() {
+        send(encode(metadata(1), 3, 1));
+        server.calls.get(0).request().throttle(3_600_000);
+        succeed(0);
+        receive(MetadataResponseData.class, ApiKeys.METADATA, 3, 1);
+
+        send(encode(metadata(1), 3, 2));
+        client.elapse(Duration.ofMillis(29_999));
+        server.run(client);
+        assertThat(server.calls).hasSize(1);
+        client.elapse(Duration.ofMillis(1));
+        server.run(client);
+        assertThat(server.calls).hasSize(2);
+    }
+
     @Test
     void handshakeIsNotThrottled() {
         useUpRequestTime();

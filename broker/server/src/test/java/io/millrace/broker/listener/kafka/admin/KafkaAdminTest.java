@@ -19,6 +19,13 @@ import io.millrace.shaded.kafka.common.message.AlterConfigsRequestData;
 import io.millrace.shaded.kafka.common.message.AlterConfigsResponseData;
 import io.millrace.shaded.kafka.common.message.AlterPartitionReassignmentsRequestData;
 import io.millrace.shaded.kafka.common.message.AlterPartitionReassignmentsResponseData;
+import io.millrace.shaded.kafka.common.message.CreatePartitionsRequestData;
+import io.millrace.shaded.kafka.common.message.CreatePartitionsResponseData;
+import io.millrace.shaded.kafka.common.message.CreateTopicsRequestData;
+import io.millrace.shaded.kafka.common.message.CreateTopicsResponseData;
+import io.millrace.shaded.kafka.common.message.DeleteTopicsRequestData;
+import io.millrace.shaded.kafka.common.message.DeleteTopicsResponseData;
+import io.millrace.shaded.kafka.common.protocol.ApiMessage;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -376,12 +383,8 @@ class KafkaAdminTest {
         var request = new AlterConfigsRequestData();
         request.resources().add(resource);
 
-        try (var client = new KafkaTestClient(broker.sslContext(Optional.of(broker.issueClient(TestBroker.ADMIN)))
-                .getSocketFactory()
-                .createSocket("127.0.0.1", broker.clientPort()))) {
-            var response = client.call(request, 0, AlterConfigsResponseData.class);
-            assertThat(response.responses().get(0).errorCode()).isZero();
-        }
+        var response = callOnNewConnection(request, 0, AlterConfigsResponseData.class);
+        assertThat(response.responses().get(0).errorCode()).isZero();
         assertThat(overrides(topic)).isEqualTo(Map.of("segment.ms", "7000"));
     }
 
@@ -596,6 +599,56 @@ class KafkaAdminTest {
             admin.alterClientQuotas(List.of(quota(entity, "controller_mutation_rate", null)))
                     .all()
                     .get();
+        }
+    }
+
+    /** These are the last versions without THROTTLING_QUOTA_EXCEEDED. */
+    @Test
+    void mutationQuotaReportsAPauseToOldVersionsInsteadOfRefusingThem() throws Exception {
+        var entity = new ClientQuotaEntity(Map.of("user", TestBroker.ADMIN, "client-id", "test"));
+        admin.alterClientQuotas(List.of(quota(entity, "controller_mutation_rate", 0.0001)))
+                .all()
+                .get();
+        try {
+            for (String name : List.of("starts-the-debt", "old")) {
+                var create = new CreateTopicsRequestData().setTimeoutMs(60_000);
+                create.topics()
+                        .add(new CreateTopicsRequestData.CreatableTopic()
+                                .setName(name)
+                                .setNumPartitions(1)
+                                .setReplicationFactor((short) 1));
+                var created = callOnNewConnection(create, 5, CreateTopicsResponseData.class);
+                assertThat(created.topics().find(name).errorCode()).isZero();
+                assertThat(created.throttleTimeMs()).isPositive();
+            }
+
+            var grow = new CreatePartitionsRequestData().setTimeoutMs(60_000);
+            grow.topics()
+                    .add(new CreatePartitionsRequestData.CreatePartitionsTopic()
+                            .setName("old")
+                            .setCount(2)
+                            .setAssignments(null));
+            var grown = callOnNewConnection(grow, 2, CreatePartitionsResponseData.class);
+            assertThat(grown.results().get(0).errorCode()).isZero();
+            assertThat(grown.throttleTimeMs()).isPositive();
+
+            var delete = new DeleteTopicsRequestData().setTimeoutMs(60_000).setTopicNames(List.of("old"));
+            var deleted = callOnNewConnection(delete, 4, DeleteTopicsResponseData.class);
+            assertThat(deleted.responses().find("old").errorCode()).isZero();
+            assertThat(deleted.throttleTimeMs()).isPositive();
+        } finally {
+            admin.alterClientQuotas(List.of(quota(entity, "controller_mutation_rate", null)))
+                    .all()
+                    .get();
+        }
+    }
+
+    private static <R extends ApiMessage> R callOnNewConnection(ApiMessage request, int version, Class<R> responseType)
+            throws Exception {
+        try (var client = new KafkaTestClient(broker.sslContext(Optional.of(broker.issueClient(TestBroker.ADMIN)))
+                .getSocketFactory()
+                .createSocket("127.0.0.1", broker.clientPort()))) {
+            return client.call(request, version, responseType);
         }
     }
 

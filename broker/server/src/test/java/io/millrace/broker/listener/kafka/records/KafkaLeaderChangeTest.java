@@ -52,14 +52,18 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests what Kafka clients see when leaders and followers change, with three brokers in this JVM. */
 @Tag("slow")
 @Timeout(180)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class KafkaLeaderChangeTest {
     private static final List<TestBroker> BROKERS = new ArrayList<>();
 
@@ -106,7 +110,7 @@ class KafkaLeaderChangeTest {
             return Await.untilReturned(() -> {
                 List<MetadataResponsePartition> seen = describe(one, topic).partitions();
                 assertThat(seen.get(0).leaderEpoch()).isGreaterThan(afterEpoch);
-                assertThat(seen.get(0).isrNodes()).hasSize(3);
+                assertThat(seen.get(0).isrNodes()).hasSameSizeAs(seen.get(0).replicaNodes());
                 assertThat(describe(two, topic).partitions()).isEqualTo(seen);
                 assertThat(describe(three, topic).partitions()).isEqualTo(seen);
                 return seen.get(0);
@@ -316,6 +320,33 @@ class KafkaLeaderChangeTest {
         try (KafkaTestClient client = connect(follower)) {
             assertThat(read(client, fetch(topic, at(0, 0)), 11).errorCode())
                     .isEqualTo(Errors.NOT_LEADER_OR_FOLLOWER.code());
+        }
+    }
+
+    /** Runs last, because it leaves a broker stopped. One of two replicas is not a majority. */
+    @Test
+    @Order(Integer.MAX_VALUE)
+    void acksZeroAndOneNeedAMajority() throws IOException {
+        String topic = createTopic(BROKERS.get(0), 1, 2, Map.of());
+        MetadataResponsePartition partition = awaitLeader(topic, 0);
+        int leaderId = partition.leaderId();
+        try (KafkaTestClient reader = connect(leaderId);
+                KafkaTestClient acksZero = connect(leaderId);
+                KafkaTestClient acksOne = connect(leaderId)) {
+            // At this version, only a leader serves the fetch. It ends with the first commit, or with the leadership.
+            var poll = reader.send(fetch(topic, at(0, 0)).setMaxWaitMs(600_000), 10);
+            partition.replicaNodes().stream().filter(id -> id != leaderId).forEach(id -> BROKERS.get(id - 1)
+                    .close());
+
+            acksZero.send(produce(topic, 0, batch("zero")).setAcks((short) 0), 12);
+            var response =
+                    acksOne.call(produce(topic, 0, batch("one")).setAcks((short) 1), 12, ProduceResponseData.class);
+
+            assertThat(first(response).errorCode()).isNotZero();
+            assertThat(acksZero.isClosedByBroker()).as("the write has failed").isTrue();
+            assertThat(batches(partitions(reader.receive(poll, FetchResponseData.class))
+                            .get(0)))
+                    .isEmpty();
         }
     }
 
