@@ -46,6 +46,7 @@ import io.millrace.requests.group.GroupOffsetsApi;
 import io.millrace.requests.group.TransactionalCommits;
 import io.millrace.requests.health.CopierReports;
 import io.millrace.requests.health.HealthService;
+import io.millrace.requests.inspection.BrokerDetailsExchange;
 import io.millrace.requests.inspection.InspectionApi;
 import io.millrace.requests.memory.RequestMemoryPool;
 import io.millrace.requests.memory.ResponseMemoryPool;
@@ -162,6 +163,7 @@ public record Apis(
             BrokerLiveness liveness,
             HealthService health,
             StatusExchange statuses,
+            BrokerDetailsExchange brokerDetails,
             LogSurveyor surveyor,
             DiskReport disk,
             BrokerTiering tiering,
@@ -268,6 +270,7 @@ public record Apis(
                         backend.disk(),
                         backend.health(),
                         backend.statuses(),
+                        backend.brokerDetails(),
                         backend.metrics(),
                         live));
         SecurityApi security = new SecurityApi(

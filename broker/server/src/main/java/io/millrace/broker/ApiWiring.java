@@ -29,6 +29,7 @@ import io.millrace.requests.health.Readiness;
 import io.millrace.requests.health.StandbyHealth;
 import io.millrace.requests.health.StorageHealth;
 import io.millrace.requests.health.TieringHealth;
+import io.millrace.requests.inspection.BrokerDetailsExchange;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.metrics.BrokerGauges;
 import io.millrace.requests.metrics.StatusExchange;
@@ -117,6 +118,7 @@ final class ApiWiring {
                         .current()
                         .brokers()
                         .size()),
+                new BrokerDetailsExchange(context, node.liveSettings, node.diskReport),
                 new LogSurveyor(
                         context,
                         settings.brokerId(),

@@ -598,12 +598,18 @@ class AuthorizationTest {
         assertThat(admin.send("GET /metrics", "")).contains("topic=\"secret\"");
         assertThat(alice.send("GET /metrics", "")).contains("topic=\"public\"").doesNotContain("secret");
         assertThat(alice.send("GET /cluster/shards", "")).contains("replica-1").doesNotContain("secret");
+        assertThat(alice.send("GET /api/v1/brokers/1/topics", ""))
+                .contains("public")
+                .doesNotContain("secret");
         assertThat(alice.send("GET /api/v1/controller", "")).doesNotContain("secret", "topic-", "user-");
     }
 
     @Test
     void configurationShowsNoCredentials() throws Exception {
-        assertThat(List.of(admin.send("GET /api/v1/configuration", ""), admin.send("DescribeBrokerConfig", "{}")))
+        assertThat(List.of(
+                        admin.send("GET /api/v1/configuration", ""),
+                        admin.send("GET /api/v1/brokers/1/configuration", ""),
+                        admin.send("DescribeBrokerConfig", "{}")))
                 .allSatisfy(shown -> assertThat(shown).contains("initial-users").doesNotContain("SCRAM-SHA"));
     }
 

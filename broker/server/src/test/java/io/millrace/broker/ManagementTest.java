@@ -239,6 +239,10 @@ class ManagementTest extends SingleBrokerTestBase {
         "GET /api/v1/topics/{topic}, /api/v1/topics/nope, 404, UNKNOWN_TOPIC",
         "GET /api/v1/topics/{topic}/partitions/{partition}, /api/v1/topics/nope/partitions/0, 404, UNKNOWN_TOPIC",
         "GET /api/v1/topics/{topic}/partitions/{partition}, /api/v1/topics/x/partitions/y, 400, INVALID_REQUEST",
+        "GET /api/v1/topics/{topic}/settings, /api/v1/topics/nope/settings, 404, UNKNOWN_TOPIC",
+        "GET /api/v1/brokers/{broker}/disk, /api/v1/brokers/99/disk, 404, UNKNOWN_BROKER",
+        "GET /api/v1/brokers/{broker}/topics, /api/v1/brokers/99/topics, 404, UNKNOWN_BROKER",
+        "GET /api/v1/brokers/{broker}/configuration, /api/v1/brokers/x/configuration, 400, INVALID_REQUEST",
         "GET /api/v1/groups/{group}, /api/v1/groups/nope, 404, UNKNOWN_GROUP",
     })
     void failedGetReturnsErrorReason(String operation, String path, int status, String reason) throws Exception {
@@ -512,6 +516,43 @@ class ManagementTest extends SingleBrokerTestBase {
         assertThat(origin(settings, "millrace.http.port")).isEqualTo("COMMAND_LINE -Dmillrace.http.port");
         assertThat(origin(settings, "millrace.compaction.throttle")).isEqualTo("DEFAULT null");
         assertThat(origin(settings, "millrace.journal.dir")).isEqualTo("DERIVED null");
+    }
+
+    @Test
+    void topicSettingsIncludeTheDefaults() throws Exception {
+        String name = newTopic(1);
+        postAction("alter-topic", "{\"name\": \"" + name + "\", \"settings\": {\"retention.bytes\": \"5000000\"}}");
+
+        Await.untilAsserted(() -> assertThat(json(broker.http("/api/v1/topics/" + name + "/settings"))
+                        .path("settings"))
+                .map(one -> String.join(
+                        " ",
+                        one.path("name").asText(),
+                        one.path("value").asText(),
+                        one.path("defaultValue").asText(),
+                        one.path("overridden").asText()))
+                .contains("retention.bytes 5000000 -1 true", "cleanup.policy delete delete false"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"/", "/console/app.js", "/api/v1/topics", "/api/v1/topics/nope"})
+    void responseHasTheSecurityHeadersOfTheConsole(String path) throws Exception {
+        var headers = broker.http(path).headers();
+
+        String policy = headers.firstValue("Content-Security-Policy").orElseThrow();
+        assertThat(policy.split("; ", -1))
+                .contains(
+                        "default-src 'none'",
+                        "connect-src 'self'",
+                        "base-uri 'none'",
+                        "form-action 'none'",
+                        "frame-ancestors 'none'",
+                        "require-trusted-types-for 'script'",
+                        "trusted-types 'none'");
+        assertThat(policy).containsPattern("script-src 'self' 'sha256-[^' ]+';").doesNotContain("unsafe", "*");
+        assertThat(headers.firstValue("X-Content-Type-Options")).hasValue("nosniff");
+        assertThat(headers.firstValue("Referrer-Policy")).hasValue("same-origin");
+        assertThat(headers.firstValue("Cache-Control")).hasValue("no-store");
     }
 
     private static String origin(JsonNode settings, String key) {

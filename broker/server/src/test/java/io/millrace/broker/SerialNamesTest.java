@@ -51,7 +51,7 @@ class SerialNamesTest {
             controller.change-security controller-reply.security-change-rejected status.request status.response
             controller.on-behalf-of controller-reply.not-authorized controller.change-role controller.set-offset-gaps
             controller.declare-broker-lost controller.stop-partitions controller.recover-partitions
-            recovery.survey recovery.surveyed
+            recovery.survey recovery.surveyed broker-details.request broker-details.response
             partition.seal partition.fenced partition.producer-state-full owner-usage.report producer-memory.share
             """;
 

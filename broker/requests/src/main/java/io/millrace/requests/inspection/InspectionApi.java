@@ -12,6 +12,7 @@ import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.ConfiguredValue;
 import io.millrace.node.config.LiveSettings;
+import io.millrace.node.error.ClusterError;
 import io.millrace.node.error.TopicError;
 import io.millrace.node.routing.ActiveReassignment;
 import io.millrace.node.routing.InspectionService;
@@ -116,6 +117,7 @@ public final class InspectionApi {
             DiskReport disk,
             HealthService health,
             StatusExchange statuses,
+            BrokerDetailsExchange brokerDetails,
             Supplier<String> metrics,
             LiveSettings settings) {}
 
@@ -179,6 +181,68 @@ public final class InspectionApi {
         access.require(context, Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
         BrokerSettings now = sources.settings().get();
         return new Configuration(now.brokerId(), ConfiguredValue.allOf(now.akka()));
+    }
+
+    /**
+     * Like {@link #configuration}, but for any broker. Returns empty if that broker does not respond. Fails with
+     * {@code UNKNOWN_BROKER}.
+     */
+    public CompletionStage<Optional<Configuration>> brokerConfiguration(int broker, RequestContext context) {
+        access.require(context, Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
+        requireRegistered(broker);
+        return sources.brokerDetails()
+                .fetch(broker, true)
+                .thenApply(response -> response.map(details -> new Configuration(broker, details.settings())));
+    }
+
+    /** Returns the disk of any broker, or empty if it does not respond. Fails with {@code UNKNOWN_BROKER}. */
+    public CompletionStage<Optional<Views.BrokerDisk>> brokerDisk(int broker, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        requireRegistered(broker);
+        return sources.brokerDetails()
+                .fetch(broker, false)
+                .thenApply(response -> response.map(BrokerDetailsExchange.Details::disk));
+    }
+
+    /**
+     * Returns what any broker stores of each topic that the caller may describe. Fails with {@code UNKNOWN_BROKER}.
+     */
+    public CompletionStage<Views.BrokerTopics> brokerTopics(int broker, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        requireRegistered(broker);
+        List<ReplicaId> replicas = visibleReplicas(broker, context).toList();
+        return sources.inspection()
+                .inspectForClient(replicas.size(), () -> replicas, TIMEOUT)
+                .thenApply(statuses -> byTopic(replicas, statuses));
+    }
+
+    private static Views.BrokerTopics byTopic(
+            List<ReplicaId> replicas, Map<ReplicaId, Optional<PartitionStatus>> statuses) {
+        SortedMap<String, Views.BrokerTopic> topics = new TreeMap<>();
+        int unresponsive = 0;
+        for (ReplicaId replica : replicas) {
+            Optional<PartitionStatus> status = statuses.getOrDefault(replica, Optional.empty())
+                    .filter(one -> !one.state().equals("RECOVERING") && !one.state().equals("FAILED"));
+            unresponsive += status.isEmpty() ? 1 : 0;
+            int leaders = status.filter(one -> one.role().equals("LEADER")).isPresent() ? 1 : 0;
+            long sizeBytes = status.map(PartitionStatus::sizeBytes).orElse(0L);
+            topics.merge(
+                    replica.topic(),
+                    new Views.BrokerTopic(replica.topic(), 1, leaders, sizeBytes),
+                    Views.BrokerTopic::plus);
+        }
+        return new Views.BrokerTopics(
+                topics.values().stream()
+                        .sorted(Comparator.comparingLong(Views.BrokerTopic::sizeBytes)
+                                .reversed())
+                        .toList(),
+                unresponsive);
+    }
+
+    private void requireRegistered(int broker) {
+        if (!metadata().brokers().containsKey(broker)) {
+            throw new ClusterError.UnknownBroker(broker).asException();
+        }
     }
 
     /** Returns the registered brokers, with their addresses, states and replica counts. */

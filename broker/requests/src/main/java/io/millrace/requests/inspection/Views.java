@@ -73,6 +73,41 @@ public final class Views {
     /** The disk of this broker. */
     public record Disk(DiskSpace space, long freeBytes, long reserveBytes) {}
 
+    /**
+     * The disk of a broker's data directory.
+     *
+     * @param totalBytes 0 if it is unknown
+     * @param freeBytes negative if it is not known yet
+     */
+    public record BrokerDisk(String directory, DiskSpace space, long totalBytes, long freeBytes, long reserveBytes) {}
+
+    /**
+     * The topics that have replicas on a broker, the largest first.
+     *
+     * @param unresponsiveReplicas the number of replicas whose size is missing, because they are not open or did not
+     *     respond
+     */
+    public record BrokerTopics(List<BrokerTopic> topics, int unresponsiveReplicas) {}
+
+    /** The replicas of one topic on one broker. */
+    public record BrokerTopic(String topic, int replicas, int leaders, long sizeBytes) {
+        BrokerTopic plus(BrokerTopic other) {
+            return new BrokerTopic(
+                    topic, replicas + other.replicas, leaders + other.leaders, sizeBytes + other.sizeBytes);
+        }
+    }
+
+    public record EffectiveSettings(List<EffectiveSetting> settings) {}
+
+    /**
+     * One setting of a topic.
+     *
+     * @param defaultValue the value for a topic without overrides, if there is one
+     * @param overridden whether the topic sets the value, even if it equals the default
+     */
+    public record EffectiveSetting(
+            String name, String value, Optional<String> defaultValue, boolean overridden, String description) {}
+
     public record Topics(List<Topic> topics) {}
 
     /** @param owner the principal whose storage quota and fair shares the topic counts towards, or empty */

@@ -106,6 +106,24 @@ paths:
       responses: {"200": {content: {application/json: {schema: {type: object, additionalProperties: false}}}}}
   /api/v1/brokers:
     get: {operationId: brokers, summary: List the brokers and whether this broker can reach them}
+  /api/v1/brokers/{broker}/disk:
+    get:
+      operationId: brokerDisk
+      summary: Get the data directory of any broker, with the size and the free space of its disk
+      description: Fails with BROKER_UNREACHABLE if that broker does not respond within five seconds.
+      parameters: [{name: broker, in: path, required: true, schema: {type: integer}}]
+  /api/v1/brokers/{broker}/topics:
+    get:
+      operationId: brokerTopics
+      summary: List the topics that have replicas on a broker, with their sizes there, the largest first
+      description: The list omits the topics that the caller may not describe.
+      parameters: [{name: broker, in: path, required: true, schema: {type: integer}}]
+  /api/v1/brokers/{broker}/configuration:
+    get:
+      operationId: brokerConfiguration
+      summary: List the settings of any broker, as its own /api/v1/configuration does
+      description: Fails with BROKER_UNREACHABLE if that broker does not respond within five seconds.
+      parameters: [{name: broker, in: path, required: true, schema: {type: integer}}]
   /cluster/shards:
     get:
       operationId: shards
@@ -133,6 +151,11 @@ paths:
       summary: List all topics, including internal topics
   /api/v1/topics/{topic}:
     get: {operationId: topic, summary: Get a topic}
+  /api/v1/topics/{topic}/settings:
+    get:
+      operationId: topicSettings
+      summary: List the effective value of every setting of a topic, with its default and its description
+      description: A default includes the cluster's overrides, and the settings of the broker that responds.
   /api/v1/topics/{topic}/disk:
     get: {operationId: topicDisk, summary: Get a topic's current disk usage from its replicas}
   /api/v1/topics/{topic}/partitions/{partition}:
@@ -210,7 +233,8 @@ components:
       description: |
         The request failed. The reason and its data are defined in protocol/src/main/proto/millrace/v1/errors.proto.
         These reasons exist only in HTTP: NOT_FOUND, METHOD_NOT_ALLOWED, CHANGES_NOT_ALLOWED, UNSUPPORTED_MEDIA_TYPE,
-        BODY_TOO_LARGE, BODY_TOO_SLOW, UNKNOWN_LOGGER, NOT_SUPPORTED, HOST_NOT_ALLOWED, ORIGIN_NOT_ALLOWED.
+        BODY_TOO_LARGE, BODY_TOO_SLOW, UNKNOWN_LOGGER, NOT_SUPPORTED, HOST_NOT_ALLOWED, ORIGIN_NOT_ALLOWED,
+        BROKER_UNREACHABLE.
 
         - 400: The request is invalid.
         - 403: The API is read-only, the request came from a web page or names a foreign host, or it is not authorized.
@@ -256,6 +280,7 @@ components:
     TrafficHistory.Sample: {description: The rates omit the brokers that did not report or have restarted}
     StatusExchange.GroupLag: {description: One of the 200 largest lags of the groups that the broker coordinates}
     Views.Disk: {description: "LOW: leaders reject produce requests. EXHAUSTED: followers also stop appending"}
+    Views.BrokerTopic: {description: The log sizes of the replicas that responded. Indexes are not included}
     Views.TopicDisk: {description: The log sizes of the replicas that responded. Indexes are not included}
     Views.ActiveReassignments: {properties: {moves: {description: The first 100 entries}}}
     Views.MetadataPage: {description: From the leader or else from the replica with the highest commit index}

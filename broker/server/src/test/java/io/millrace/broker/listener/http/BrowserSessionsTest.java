@@ -20,9 +20,8 @@ class BrowserSessionsTest {
     private boolean revoked;
     private final BrowserSessions sessions = new BrowserSessions("1", () -> nowMillis);
 
-    /** Logs in, and returns a request with the new session's secrets. */
-    private HttpRequest logIn(String user) {
-        HttpResponse response = sessions.logIn(new Session() {
+    private HttpResponse loginResponse(String user) {
+        return sessions.logIn(new Session() {
             @Override
             public Principal principal() {
                 return Principal.user(user);
@@ -40,6 +39,11 @@ class BrowserSessionsTest {
                 }
             }
         });
+    }
+
+    /** Logs in, and returns a request with the new session's secrets. */
+    private HttpRequest logIn(String user) {
+        HttpResponse response = loginResponse(user);
         String body = ((HttpEntity.Strict) response.entity()).getData().utf8String();
         return HttpRequest.create()
                 .addHeader(HttpHeader.parse(
@@ -48,6 +52,15 @@ class BrowserSessionsTest {
                 .addHeader(RawHeader.create(
                         BrowserSessions.TOKEN_HEADER,
                         Json.read(body, JsonNode.class).path("csrfToken").asText()));
+    }
+
+    @Test
+    void cookieIsHiddenFromScriptsAndOtherSites() {
+        String cookie =
+                loginResponse("alice").getHeader("Set-Cookie").orElseThrow().value();
+
+        assertThat(cookie.split("; ", -1)).contains("Secure", "HttpOnly", "SameSite=Strict");
+        assertThat(cookie).doesNotContain("Domain");
     }
 
     @Test
