@@ -13,6 +13,7 @@ const address = (broker, section) =>
 
 const RUN = Date.now().toString(36);
 const TOPIC = `console-${RUN}`;
+const BROWSED = `browsed-${RUN}`;
 const USER = `reader-${RUN}`;
 const PAYLOAD = '<script>alert(1)</script><img src=x onerror=alert(1)>';
 const GROUP = `<script>alert('${RUN}')</script>`;
@@ -28,6 +29,9 @@ const grpc = (method, request) =>
 const produce = (partition, values, transaction) => grpc('MessageService/Produce', {
   topic: TOPIC, partition, transaction, records: { records: values.map(value => ({ value: base64(value) })) },
 });
+
+const produceTo = (partition, records) =>
+  grpc('MessageService/Produce', { topic: BROWSED, partition, records: { records } });
 
 const SUBJECT = `shop/${QUEUE}`;
 const ID_FIELD = { name: 'id', type: 'long' };
@@ -84,8 +88,20 @@ async function attempt(label, fields = {}, within = page) {
 
 const perform = (...parameters) => attempt(...parameters).then(() => gone(dialog()));
 const search = fields => fill(fields).then(() => click('Search'));
+const CONFIRMATION = "Type the topic's name to confirm";
 const logIn = (User, Password) => fill({ User, Password }).then(() => page.keyboard.press('Enter'));
 const logInAsAdmin = () => logIn('admin', read('security/admin.password')).then(() => see('User:admin'));
+
+/** Exports messages, and returns the lines of the file. */
+async function exportLines(fields, preview) {
+  await click('Export');
+  await fill(fields, dialog());
+  await click('Preview');
+  await see(preview, dialog());
+  const [download] = await Promise.all([page.waitForEvent('download'), click('Export', dialog())]);
+  await gone(dialog());
+  return readFileSync(await download.path(), 'utf8').trimEnd().split(/\r?\n/);
+}
 
 /** Repeats a step twice a second until the expectation is met, or fails with it. */
 async function repeatUntil(expectation, step) {
@@ -442,8 +458,16 @@ test('a user has only the rights of its ACLs, and loses its session with its acc
     assert.deepEqual(await column(1), [TOPIC]);
     await follow(TOPIC);
     await see('just now');
-    await attempt('Delete topic', { "Type the topic's name to confirm": TOPIC });
+    await attempt('Delete topic', { [CONFIRMATION]: TOPIC });
     await see('Not authorized', dialog());
+    await click('Close');
+    await attempt('Clear messages', { [CONFIRMATION]: TOPIC });
+    await see('Not authorized', dialog());
+    await click('Close');
+    await follow('Settings');
+    await see('Not authorized');
+    await see('7200000', row('retention.ms'));
+    await follow('Messages');
   });
   await see('Not decoded', other.getByRole('row').filter({ hasText: 'longlong' }));
   await perform('Create ACL', { 'Principal': `User:${USER}`, 'Resource type': 'Subject', 'Resource name': SUBJECT });
@@ -458,6 +482,14 @@ test('a user has only the rights of its ACLs, and loses its session with its acc
     await page.waitForTimeout(500);
   }
   assert.equal(hasLag(await history(other)), false);
+  await on(other, async () => {
+    await open('brokers/1');
+    await page.reload(); // the console does not repeat the requests that were denied before
+    await see(TOPIC, region('Size by topic'));
+    assert.deepEqual((await column(1)).filter(name => !name.startsWith('__')), [TOPIC]);
+    await follow('Settings');
+    await see('Not authorized', region('Settings'));
+  });
   await perform('Delete', {}, row(USER).first());
   await see('Log in', other);
   await other.close();
@@ -520,6 +552,141 @@ test('a standby shows its lag and a stopped copier, and every page says that it 
   await see('This cluster is read-only. Its peer is at east:9092');
 });
 
+test('a topic shows the effective value and the source of every setting', async () => {
+  await open(`topics/${TOPIC}/settings`);
+  await see(/^Topic$/, row(/^retention\.ms/));
+  await see(/^7200000$/, row(/^retention\.ms/));
+  await page.getByRole('searchbox').fill('cleanup.policy');
+  await see(/^delete$/, row(/^cleanup\.policy/));
+  await see(/^Default$/, row(/^cleanup\.policy/));
+});
+
+test('another broker shows its disk and its settings, but no secret', async () => {
+  await follow('Brokers');
+  await see(/\d+ %/, row('Broker 3'));
+  await follow('Broker 3');
+  await see('broker-3', region('Data directory'));
+  await see(/^[\d.]+ KiB$/, row(TOPIC).filter({ hasNotText: '.dlq' }));
+  await follow('Settings');
+  await page.getByRole('searchbox').fill('millrace.broker-id');
+  await see(/^3$/, row('millrace.broker-id'));
+  await page.getByRole('searchbox').fill('initial-users');
+  await see('(not shown)', row('initial-users'));
+});
+
+test('a dynamic setting of a broker can be overridden and reset', async () => {
+  const setting = row('millrace.default-partitions');
+  await page.getByRole('searchbox').fill('millrace.default-partitions');
+  await perform('Edit', { 'Value': '7', 'Apply to': 'Broker 3' }, setting);
+  await see('Dynamic, for broker 3', setting);
+  await see(/^7$/, setting);
+  await perform('Reset', {}, setting);
+  await see(/^Default$/, setting);
+});
+
+const NOTE = `=1+1,"Größe" ${PAYLOAD}`;
+const BINARY = base64([255, 0, 254]);
+
+test('the search finds text in keys, values and headers, in any case', async () => {
+  grpc('AdminService/CreateTopic', { name: BROWSED, partitions: 3, replicationFactor: 3 });
+  produceTo(0, [
+    { key: base64('a-needle'), value: BINARY },
+    { value: base64(NOTE), headers: [{ key: 'h', value: base64('NEEDLE') }] },
+    { value: base64('{"needle":9007199254740993}') },
+    { value: base64('hay') },
+  ]);
+  for (let i = 0; i < 2; i++) produceTo(1, Array(5100).fill({ value: base64('hay') }));
+  // The clock is paused until the next reload, so that a slow machine does not reach the time limits.
+  await page.evaluate(() => { performance.now = () => 0; });
+  await open(`topics/${BROWSED}`);
+  await search({ 'Start': 'Oldest', 'Contains text': 'Needle' });
+  await see('3 messages · 10,204 offsets searched');
+  assert.deepEqual(await column(3), ['0', '1', '2']);
+  await search({ 'Partition': '0', 'CEL filter': 'key != null' });
+  await see(/^1 message /);
+  await search({ 'Start': 'Newest', 'Contains text': `grÖße" ${PAYLOAD}`, 'CEL filter': '' });
+  await see(NOTE);
+  assert.deepEqual(await column(3), ['1']);
+});
+
+test('a message can be copied, also without the clipboard API', async () => {
+  await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+  const clipboard = await page.evaluateHandle(() => navigator.clipboard);
+  const copied = () => clipboard.evaluate(api => api.readText());
+  await click('View');
+  await click('Copy', region('Value'));
+  await see('Copied', region('Value'));
+  assert.equal(await copied(), NOTE);
+  await page.evaluate(() => { Object.defineProperty(navigator, 'clipboard', { value: undefined }); });
+  await click('Copy as JSON');
+  await gone(page.getByRole('button', { name: 'Copy as JSON' }));
+  const { topic, offset, key, value, headers } = JSON.parse(await copied());
+  assert.deepEqual([topic, offset, key, value, headers], [BROWSED, 1, null, NOTE, [{ key: 'h', value: 'NEEDLE' }]]);
+});
+
+test('an export keeps the bytes in JSON, and has no formulas in CSV', async () => {
+  await open(`topics/${BROWSED}/messages?from=oldest&partition=0&text=needle`);
+  await see(/^3 messages/);
+  const records = (await exportLines({}, 'has 3 messages')).map(line => JSON.parse(line));
+  assert.deepEqual(records.map(one => [one.key, one.value, one.valueBase64]), [
+    ['a-needle', undefined, BINARY], [null, NOTE, undefined], [null, '{"needle":9007199254740993}', undefined],
+  ]);
+  const lines = await exportLines({ Messages: 'All that match', Format: 'CSV' }, 'has 3 messages');
+  assert.deepEqual(lines.slice(0, 3).map(line => line.replace(/\d{4}-[\d-]+T[\d:.]+Z/, 'TIME')), [
+    'topic,partition,offset,timestamp,key,value,headers',
+    `"${BROWSED}",0,0,TIME,"a-needle","base64:${BINARY}","[]"`,
+    `"${BROWSED}",0,1,TIME,,"'=1+1,""Größe"" ${PAYLOAD}","[{""key"":""h"",""value"":""NEEDLE""}]"`,
+  ]);
+});
+
+test('an export says that it stopped at its limit', async () => {
+  await open(`topics/${BROWSED}/messages?partition=1`);
+  await see(/^50 messages/);
+  const lines = await exportLines({ Messages: 'All that match' }, 'stopped early at the limit of 10,000 messages');
+  assert.deepEqual(lines.map(line => JSON.parse(line).offset), Array.from({ length: 10_000 }, (_, i) => 10_199 - i));
+});
+
+test('a search says that it stopped at its limit, and can continue', async context => {
+  context.after(() => page.unrouteAll({ behavior: 'ignoreErrors' }));
+  await page.route('**/list-offsets', route => route.fulfill({ json: { earliest: 0, lastStableOffset: 1e9 } }));
+  await page.route('**/fetch', route =>
+    route.fulfill({ json: { records: [], nextOffset: route.request().postDataJSON().offset + 50_000 } }));
+  await open(`topics/${BROWSED}/messages?from=oldest&partition=1&text=needle`);
+  await see('stopped early at the limit of 100,000 offsets');
+  await click('Newer');
+  await see('200,000 offsets searched');
+});
+
+test('reading stops at its limits in bytes and time, and misses no large message', async () => {
+  for (let i = 0; i < 2; i++) produceTo(2, Array(10).fill({ value: base64('x'.repeat(100_000)) }));
+  const result = await page.evaluate(async topic => {
+    const { Reader } = await import('./console/reader.js');
+    const reader = new Reader({ topic, partitions: [2], from: 'newest' }), stops = [], offsets = [];
+    for (const limit of [{ millis: 0 }, { bytes: 1024 }, {}]) {
+      const records = await reader.next({ records: 50, offsets: 1e9, bytes: 1e9, millis: 1e9, ...limit });
+      offsets.push(...records.map(record => record.offset));
+      stops.push(reader.stoppedBy ?? 'none');
+    }
+    return { stops, offsets };
+  }, BROWSED);
+  assert.deepEqual(result.stops, ['the limit of 0 ms', 'the limit of 1 KiB', 'none']);
+  assert.deepEqual(result.offsets, Array.from({ length: 20 }, (_, i) => 19 - i));
+});
+
+test('clearing a topic needs its name, and keeps its offsets', async () => {
+  const starts = () =>
+    [0, 1, 2].map(partition => +(grpc('MessageService/ListOffsets', { topic: BROWSED, partition }).earliest ?? 0));
+  await open(`topics/${BROWSED}/messages?from=oldest`);
+  await attempt('Clear messages', { [CONFIRMATION]: TOPIC });
+  await see('to clear the topic');
+  await click('Close');
+  await perform('Clear messages', { Partition: '2', [CONFIRMATION]: BROWSED });
+  assert.deepEqual(starts(), [0, 0, 20]);
+  await perform('Clear messages', { [CONFIRMATION]: BROWSED });
+  await see('No messages found.');
+  assert.deepEqual(starts(), [4, 10_200, 20]);
+});
+
 test('the theme is remembered', async () => {
   await click('Theme');
   await page.reload();
@@ -528,10 +695,10 @@ test('the theme is remembered', async () => {
 
 test('deleting a topic needs its name', async () => {
   await open(`topics/${TOPIC}.dlq`);
-  await attempt('Delete topic', { "Type the topic's name to confirm": TOPIC });
+  await attempt('Delete topic', { [CONFIRMATION]: TOPIC });
   await see('to delete the topic');
   await click('Close');
-  await perform('Delete topic', { "Type the topic's name to confirm": `${TOPIC}.dlq` });
+  await perform('Delete topic', { [CONFIRMATION]: `${TOPIC}.dlq` });
   await open(`topics/${TOPIC}.dlq`);
   await see('Unknown topic');
 });
@@ -564,6 +731,10 @@ test('the topology follows the loss of a broker', async () => {
   await region('Broker 2').or(region('Broker 3')).getByLabel(led, { exact: true }).waitFor();
   await page.getByRole('link', { name: 'Overview' }).click();
   await see('Broker down');
+  await follow('Brokers');
+  await see('Down', row('Broker 1'));
+  await follow('Broker 1');
+  await see('Broker 1 did not respond');
   await onFirstBroker.getByRole('link', { name: 'broker 2' }).waitFor();
   await click('Log out');
   await see('Log in');

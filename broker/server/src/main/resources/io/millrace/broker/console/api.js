@@ -39,8 +39,11 @@ export const get = (...segments) => request(segments.map(encodeURIComponent).joi
 /** Performs an action that changes nothing. */
 export const query = (action, body) => request(`actions/${action}`, body);
 
+/** Reloads the visible data. */
+export const reloadAll = () => events.dispatchEvent(new Event('change'));
+
 /** Performs an action, and reloads the visible data. */
-export const change = (action, body) => query(action, body).finally(() => events.dispatchEvent(new Event('change')));
+export const change = (action, body) => query(action, body).finally(reloadAll);
 
 export async function logIn(authorization) {
   localStorage[TOKEN] = (await request('login', {}, { Authorization: authorization })).csrfToken;

@@ -5,6 +5,7 @@ import { events, get, logIn, logOut, useLoad } from './api.js';
 import { toBase64 } from './format.js';
 import { loadStatus } from './status.js';
 import { badge, Empty, Failure, Field, href, html, loaded, Page, submitting } from './ui.js';
+import { Brokers } from './pages/brokers.js';
 import { Groups } from './pages/groups.js';
 import { Operations } from './pages/operations.js';
 import { Overview } from './pages/overview.js';
@@ -21,6 +22,7 @@ import { Transactions } from './pages/transactions.js';
 const SECTIONS = [
   ['', 'Overview', Overview],
   ['topology', 'Topology', Topology],
+  ['brokers', 'Brokers', Brokers],
   ['topics', 'Topics', Topics],
   ['schemas', 'Schemas', Schemas],
   ['groups', 'Consumer groups', Groups],

@@ -1,24 +1,43 @@
 // The reading of messages from several partitions, for the message browser.
 import { query } from './api.js';
+import { bytes, duration, plural, sum, toText } from './format.js';
 
 const PAGE_RECORDS = 50;
-/** A page ends after this many rounds of fetches, so that a selective filter does not scan a whole topic unasked. */
-const ROUNDS_MAX = 20;
+/** The limits of one page, so that a search with few matches does not scan a whole topic unasked. */
+const PAGE_LIMITS = { records: PAGE_RECORDS, offsets: 100_000, bytes: 32 * 1024 * 1024, millis: 20_000 };
 const SPAN_MAX = 2000;
-/** Bounds the memory for each partition when reading backwards. A response has 256 KiB or one record. */
-const RESPONSES_KEPT_MAX = 16;
+/** A step backwards is shortened to about this many responses. A response has 256 KiB or one record. */
+const STEP_RESPONSES = 4;
 const TAIL_BACKLOG_MAX = 400;
 
-/** Reads partitions from a start position ('newest', 'oldest', 'offset', 'time' or 'live'), merged by timestamp. */
+/** Returns the key, the value and the header values in base64, except those that are null. */
+const payloadsOf = ({ key, value, headers }) => [key, value, ...headers.map(one => one.value)].filter(Boolean);
+const sizeOf = record =>
+  0.75 * sum(payloadsOf(record), base64 => base64.length) + sum(record.headers, one => one.key.length + 1);
+const contains = (record, lowerCaseText) => [...payloadsOf(record).map(toText), ...record.headers.map(one => one.key)]
+  .some(part => part.toLowerCase().includes(lowerCaseText));
+
+/**
+ * Reads partitions from a start position ('newest', 'oldest', 'offset', 'time' or 'live'), merged by timestamp. The
+ * broker applies the CEL filter, and this class then looks for the text.
+ */
 export class Reader {
   scanned = 0;
   skipped = 0;
-  closed = false;
+  /** The limit or the failure that has cut the last page short, if any. */
+  stoppedBy;
+  #receivedBytes = 0;
+  #closed = false;
   #unopened = [];
   #cursors;
 
-  constructor({ topic, partitions, from, at, filter }) {
-    Object.assign(this, { topic, partitions, from, at, filter, backwards: from === 'newest' });
+  constructor({ topic, partitions, from, at, filter, text }) {
+    Object.assign(this, { topic, partitions, from, at, filter });
+    Object.assign(this, { text: text?.toLowerCase(), backwards: from === 'newest' });
+  }
+
+  close() {
+    this.#closed = true;
   }
 
   get warnings() {
@@ -30,17 +49,20 @@ export class Reader {
     return this.#cursors?.some(cursor => cursor.buffer.length || this.#hasUnread(cursor)) ?? true;
   }
 
-  /** Returns the next page, which can be short even if there is more. */
-  async next() {
+  /** Returns the next page, which can be short even if there is more. The limits are checked between reads. */
+  async next(limits = PAGE_LIMITS) {
     this.#cursors ??= await this.#open();
+    const start = { offsets: this.scanned, bytes: this.#receivedBytes, millis: performance.now() };
     const page = [], sign = this.backwards ? -1 : 1;
-    let rounds = 0;
-    while (page.length < PAGE_RECORDS && !this.closed) {
+    this.stoppedBy = undefined;
+    while (page.length < limits.records && !this.#closed) {
       const drained = this.#cursors.filter(cursor => !cursor.buffer.length && this.#hasUnread(cursor));
-      if (drained.length && rounds++ < ROUNDS_MAX) {
+      if (drained.length) this.stoppedBy ??= this.#limitReached(limits, start);
+      if (drained.length && !this.stoppedBy) {
         const fills = await Promise.allSettled(drained.map(cursor => this.#fill(cursor)));
         const failure = fills.find(fill => fill.reason)?.reason;
         if (failure && !page.length) throw failure;
+        this.stoppedBy = failure && `an error (${failure.message})`;
         if (failure) break;
       } else {
         const [first] = this.#cursors.filter(cursor => cursor.buffer.length)
@@ -50,6 +72,12 @@ export class Reader {
       }
     }
     return page;
+  }
+
+  #limitReached(limits, start) {
+    if (this.scanned - start.offsets >= limits.offsets) return `the limit of ${plural(limits.offsets, 'offset')}`;
+    if (this.#receivedBytes - start.bytes >= limits.bytes) return `the limit of ${bytes(limits.bytes)}`;
+    if (performance.now() - start.millis >= limits.millis) return `the limit of ${duration(limits.millis)}`;
   }
 
   /** Returns the messages since the last call, newest first. It skips ahead if it cannot keep up. */
@@ -102,30 +130,42 @@ export class Reader {
 
   async #fill(cursor) {
     const { records, nextOffset } =
-      await (this.backwards ? this.#before(cursor) : this.#fetch(cursor, cursor.position));
+      await (this.backwards ? this.#before(cursor) : this.#advance(cursor, cursor.position));
     this.scanned += Math.abs(nextOffset - cursor.position);
     Object.assign(cursor, { buffer: records, position: nextOffset });
   }
 
   /** Reads the span of offsets before the cursor. The span grows while it has few matches, and shrinks to fit. */
   async #before(cursor) {
-    const kept = [];
-    let first = Math.max(cursor.start, cursor.position - cursor.span);
-    for (let offset = first; offset < cursor.position && !this.closed;) {
-      const { records, nextOffset } = await this.#fetch(cursor, offset);
-      if (nextOffset <= offset) throw new Error(`Partition ${cursor.partition} returned no data. Try again.`);
-      if (records.length) kept.push({ records, nextOffset });
-      if (kept.length > RESPONSES_KEPT_MAX) first = kept.shift().nextOffset;
-      offset = nextOffset;
+    let found = [], first = Math.max(cursor.start, cursor.position - cursor.span), span = cursor.span * 2;
+    for (let offset = first; offset < cursor.position && !this.#closed;) {
+      const { records, nextOffset } = await this.#advance(cursor, offset);
+      const fitting = STEP_RESPONSES * (nextOffset - offset);
+      if (cursor.position - nextOffset > fitting) {
+        // The next step reads the offsets that this one leaves out.
+        offset = first = cursor.position - fitting;
+        span = fitting;
+        found = [];
+      } else {
+        offset = nextOffset;
+        found.push(...records.filter(record => record.offset < cursor.position));
+      }
     }
-    const found = kept.flatMap(one => one.records).filter(record => record.offset < cursor.position);
-    if (kept.length === RESPONSES_KEPT_MAX) cursor.span = cursor.position - first;
-    else if (found.length < PAGE_RECORDS) cursor.span = Math.min(SPAN_MAX, cursor.span * 2);
+    if (span < cursor.span || found.length < PAGE_RECORDS) cursor.span = Math.min(SPAN_MAX, span);
     return { records: found.reverse(), nextOffset: first };
+  }
+
+  /** Fetches from an offset that is known to exist. */
+  async #advance(cursor, offset) {
+    const response = await this.#fetch(cursor, offset);
+    if (response.nextOffset <= offset) throw new Error(`Partition ${cursor.partition} returned no data. Try again.`);
+    return response;
   }
 
   async #fetch({ partition }, offset) {
     const response = await query('fetch', { topic: this.topic, partition, offset, filter: this.filter });
-    return { ...response, records: response.records.map(record => ({ ...record, topic: this.topic, partition })) };
+    this.#receivedBytes += sum(response.records, sizeOf);
+    const records = response.records.filter(record => !this.text || contains(record, this.text));
+    return { ...response, records: records.map(record => ({ ...record, topic: this.topic, partition })) };
   }
 }

@@ -2,7 +2,7 @@
 import { useMemo, useState } from './lib/hooks.js';
 import { idHeader, useDecoded } from './decoder.js';
 import { bytes, hexDump, indentJson, toBytes, toText } from './format.js';
-import { href, html, Table } from './ui.js';
+import { CopyButton, href, html, Table } from './ui.js';
 
 const SHOWN_BYTES_MAX = 128 * 1024;
 const INDENTED_LENGTH_MAX = 4 * SHOWN_BYTES_MAX;
@@ -53,6 +53,9 @@ function Payload({ name, base64, header, cutAtBytes }) {
   if (base64 === null) return html`<h3>${name} ${NULL}</h3>`;
   const views = json ? { Decoded: decoded, Text: raw.Text, Hex: raw.Hex } : raw;
   const view = chosen ?? (json ? 'Decoded' : views.JSON ? 'JSON' : /[\0-\x08\ufffd]/.test(views.Text) ? 'Hex' : 'Text');
+  // Unlike the views, a copy is not shortened. Data that has arrived incomplete cannot be copied.
+  const isComplete = view === 'Decoded' ? !truncated : data.length !== cutAtBytes;
+  const copy = () => view === 'Text' ? toText(base64) : view === 'Hex' ? hexDump(data) : views[view];
   return html`
     <section class="stack" aria-label=${name}>
       <div class="row">
@@ -61,6 +64,7 @@ function Payload({ name, base64, header, cutAtBytes }) {
         ${Object.keys(views).map(one => html`
           <button aria-pressed=${one === view} disabled=${views[one] === null}
             onClick=${() => choose(one)}>${one}<//>`)}
+        <${CopyButton} key=${view} label="Copy" text=${copy} disabled=${!isComplete} />
       </div>
       ${problem && html`<p class="notice">Not decoded: ${problem}</p>`}
       <pre tabindex="0" class=${view === 'Hex' ? '' : 'wrap'}>${view === 'Hex' ? views.Hex : chunks(views[view])}</pre>

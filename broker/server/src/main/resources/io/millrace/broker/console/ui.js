@@ -159,6 +159,28 @@ export const submitting = handle => event => {
 
 export const toast = text => dispatchEvent(new CustomEvent('toast', { detail: text }));
 
+/** Copies text() to the clipboard. The button shows the outcome, because an open dialog would cover a toast. */
+export function CopyButton({ label, text, disabled }) {
+  const [outcome, setOutcome] = useState();
+  const copy = () => writeClipboard(text()).then(() => setOutcome('Copied'), () => setOutcome('Copy failed'));
+  return html`
+    <button type="button" disabled=${disabled} onClick=${copy} onBlur=${() => setOutcome()} aria-live="polite"
+      >${outcome ?? label}</button>`;
+}
+
+async function writeClipboard(text) {
+  if (navigator.clipboard) return navigator.clipboard.writeText(text);
+  // A page from another machine has no clipboard API without HTTPS.
+  function supply(event) {
+    event.clipboardData.setData('text/plain', text);
+    event.preventDefault();
+  }
+  document.addEventListener('copy', supply);
+  const isCopied = document.execCommand('copy');
+  document.removeEventListener('copy', supply);
+  if (!isCopied) throw new Error('The browser refused to copy.');
+}
+
 export function Dialog({ title, onClose, children }) {
   const dialog = useRef();
   useLayoutEffect(() => dialog.current.showModal(), []);
@@ -213,7 +235,7 @@ function ActionForm({ label, title, danger, run, preview, children }) {
 }
 
 /** Shows and edits settings. save(changed, removedNames) gets only what the user has edited. */
-export function Settings({ of, save }) {
+export function Settings({ of, save, table }) {
   // A filter can have line breaks, which would read as further settings.
   const text = Object.entries(of).map(pair => pair.join('=').replace(/[\r\n]+/g, ' ')).join('\n');
   function run(values) {
@@ -230,7 +252,8 @@ export function Settings({ of, save }) {
     <//>`;
   return html`
     <${Card} title="Settings" actions=${edit}>
-      <${Table} rows=${Object.entries(of)} empty="All settings have their defaults."
-        columns=${[['Name', ([name]) => name], ['Value', ([, value]) => value]]} />
+      ${table ?? html`
+        <${Table} rows=${Object.entries(of)} empty="All settings have their defaults."
+          columns=${[['Name', ([name]) => name], ['Value', ([, value]) => value]]} />`}
     <//>`;
 }

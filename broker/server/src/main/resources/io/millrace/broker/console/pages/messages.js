@@ -1,10 +1,12 @@
 import { useEffect, useState } from '../lib/hooks.js';
 import { change, events } from '../api.js';
+import { Export, toJson } from '../export.js';
 import { parsePairs, plural, time, toBase64 } from '../format.js';
 import { Reader } from '../reader.js';
 import { excerpt, RecordView } from '../record.js';
 import {
-  Action, Card, Check, CloseButton, Dialog, Failure, Field, go, html, Loading, submitting, Table, traceLink, Warnings,
+  Action, Card, Check, CloseButton, CopyButton, Dialog, Failure, Field, go, html, Loading, submitting, Table, traceLink,
+  Warnings,
 } from '../ui.js';
 
 const PARTITIONS_MAX = 32;
@@ -36,7 +38,7 @@ export function Produce({ topic }) {
 /** The message browser. Its query is in the address. */
 export function Messages({ topic, partitionCount, parameters }) {
   const canReadAll = partitionCount <= PARTITIONS_MAX;
-  const { from = 'newest', at, filter, partition = canReadAll ? '' : '0' } = parameters;
+  const { from = 'newest', at, text, filter, partition = canReadAll ? '' : '0' } = parameters;
   const partitions = partition ? [+partition] : [...Array(partitionCount).keys()];
   const [start, setStart] = useState(from);
   const [version, setVersion] = useState(0);
@@ -62,11 +64,13 @@ export function Messages({ topic, partitionCount, parameters }) {
             initial=${time(from === start ? +at : Date.now() - 60_000)} />`}
         <${Field} label="Partition" name="partition" type="number" min="0" max=${partitionCount - 1}
           initial=${partition} placeholder=${canReadAll ? 'All' : ''} required=${!canReadAll} />
+        <${Field} label="Contains text" name="text" type="search" wide initial=${text}
+          placeholder="In a key, value or header" />
         <${Field} label="CEL filter" name="filter" type="search" wide initial=${filter}
           placeholder='headers.region == "eu" && json.amount > 100' />
         <button>Search</button>
       </form>
-      <${Results} key=${version} ...${{ topic, partitions, from, at, filter }} />
+      <${Results} key=${version} ...${{ topic, partitions, from, at, text, filter }} />
     <//>`;
 }
 
@@ -87,13 +91,14 @@ function Results(selection) {
   }
   useEffect(() => {
     read();
-    return () => { reader.closed = true; };
+    return () => reader.close();
   }, []);
   useEffect(() => {
     const continues = isLive && !busy && !paused && ![400, 403, 404].includes(error?.status);
     const timer = continues && setInterval(() => document.hidden || read(), 1000);
     return () => clearInterval(timer);
   }, [busy, paused, records, error]);
+  const more = reader.backwards ? 'Older' : 'Newer';
   const empty = isLive ? 'Waiting for new messages…' : reader.hasMore ? 'No matches so far.' : 'No messages found.';
   return html`
     <${Failure} error=${error} />
@@ -102,12 +107,15 @@ function Results(selection) {
       <div class="row">
         <span class="muted grow">
           ${plural(records.length, 'message')}
-          ${!isLive && selection.filter && ` · ${plural(reader.scanned, 'offset')} searched`}
+          ${!isLive && (selection.filter || selection.text) && ` · ${plural(reader.scanned, 'offset')} searched`}
           ${reader.skipped > 0 && ` · ${plural(reader.skipped, 'offset')} skipped to keep up`}
         </span>
+        <${Export} selection=${selection} shown=${records} />
         ${isLive ? html`<button onClick=${() => setPaused(!paused)}>${paused ? 'Resume' : 'Pause'}</button>` : html`
-          <button disabled=${busy || !reader.hasMore} onClick=${read}>${reader.backwards ? 'Older' : 'Newer'}</button>`}
+          <button disabled=${busy || !reader.hasMore} onClick=${read}>${more}</button>`}
       </div>
+      ${reader.stoppedBy && !error && html`
+        <p class="notice warning">The search stopped early at ${reader.stoppedBy}. Click ${more} to continue.</p>`}
       <${Table} rows=${records} id=${one => `${one.partition}:${one.offset}`} empty=${empty} columns=${[
         ['Time', one => time(one.timestampMillis)],
         ['Partition', one => one.partition],
@@ -119,6 +127,10 @@ function Results(selection) {
     ${selected && html`
       <${Dialog} title="${selected.topic}-${selected.partition} @ ${selected.offset}" onClose=${() => select()}>
         <${RecordView} record=${selected} />
-        <div class="row end">${traceLink(selected, 'Where is this message?')}<${CloseButton}>Close<//></div>
+        <div class="row end">
+          ${traceLink(selected, 'Where is this message?')}
+          <${CopyButton} label="Copy as JSON" text=${() => toJson(selected)} />
+          <${CloseButton}>Close<//>
+        </div>
       <//>`}`;
 }

@@ -1,9 +1,9 @@
 import { useRef, useState } from '../lib/hooks.js';
-import { change, get, query, useLoad } from '../api.js';
+import { change, get, query, reloadAll, useLoad } from '../api.js';
 import { bytes, count, duration, parsePairs, plural, sum, time } from '../format.js';
 import { totalColumn, withTotals } from '../measure.js';
 import {
-  Action, badge, Card, Check, Facts, Field, go, html, link, loaded, Page, partitionLink, Settings, Table, Tabs,
+  Action, badge, Card, Check, Facts, Failure, Field, go, html, link, loaded, Page, partitionLink, Settings, Table, Tabs,
   Warnings,
 } from '../ui.js';
 import { Consumers } from './consumers.js';
@@ -77,6 +77,7 @@ function Topic({ name, tab, parameters }) {
   }
   const actions = html`
     <${Produce} topic=${name} />
+    <${Clear} topic=${name} partitionCount=${description.data?.partitions.length} />
     <${Action} label="Delete topic" title="Delete topic ${name}" danger run=${remove}>
       <p>This deletes all records of the topic. It cannot be undone.</p>
       <${Field} label="Type the topic's name to confirm" name="confirmation" required />
@@ -104,10 +105,52 @@ function Topic({ name, tab, parameters }) {
         ${tab === 'partitions' && html`<${Partitions} topic=${topic} states=${partitions} />`}
         ${tab === 'consumers' && html`<${Consumers} topic=${name} />`}
         ${tab === 'scheduled' && html`<${Scheduled} topic=${name} />`}
-        ${tab === 'settings' && html`
-          <${Settings} of=${topic.settings}
-            save=${(settings, resetSettings) => change('alter-topic', { name, settings, resetSettings })} />`}`)}
+        ${tab === 'settings' && html`<${TopicSettings} topic=${topic} />`}`)}
     <//>`;
+}
+
+/** Deletes the messages of one partition after the other, and stops at the first failure. */
+function Clear({ topic, partitionCount }) {
+  async function run({ confirmation, partition: chosen }) {
+    if (confirmation !== topic) throw new Error(`Type "${topic}" to clear the topic.`);
+    const partitions = chosen ? [+chosen] : [...Array(partitionCount).keys()];
+    try {
+      for (const [cleared, partition] of partitions.entries()) {
+        await query('delete-records', { topic, partition, beforeOffset: -1 }).catch(error => {
+          const progress = `Stopped at partition ${partition}, after clearing ${cleared} of ${partitions.length}`;
+          throw Object.assign(error, { message: `${progress}: ${error.message}` });
+        });
+      }
+    } finally {
+      reloadAll();
+    }
+    return `Cleared ${plural(partitions.length, 'partition')} of ${topic}`;
+  }
+  return html`
+    <${Action} label="Clear messages" title="Clear the messages of ${topic}" danger run=${run}>
+      <p>
+        This deletes all stored messages, even those that no consumer has read. It cannot be undone. The topic keeps
+        its settings and its scheduled messages, and its offsets continue.
+      </p>
+      <${Field} label="Partition" name="partition" type="number" min="0" max=${partitionCount - 1} placeholder="All" />
+      <${Field} label="Type the topic's name to confirm" name="confirmation" required />
+    <//>`;
+}
+
+/** The effective settings. A user who may not describe them still sees those that differ from the defaults. */
+function TopicSettings({ topic: { name, settings: current } }) {
+  const { data, error } = useLoad(() => get('topics', name, 'settings'));
+  const save = (settings, resetSettings) => change('alter-topic', { name, settings, resetSettings });
+  const table = data && html`
+    <${Table} rows=${data.settings.toSorted((a, b) => b.overridden - a.overridden)} search="Search settings" columns=${[
+      ['Name', one => one.name],
+      ['Value', one => one.value, value => html`<code>${value}</code>`],
+      ['Source', one => one.overridden ? 'Topic' : 'Default', (text, one) => html`
+        <span class="badge ${one.overridden ? 'accent' : ''}">${text}</span>`],
+      ['Default', one => one.overridden ? one.defaultValue : null, value => html`<code>${value}</code>`],
+      ['Description', one => one.description, text => html`<small>${text}</small>`],
+    ]} />`;
+  return html`<${Failure} error=${error} /><${Settings} of=${current} save=${save} table=${table} />`;
 }
 
 function Partitions({ topic: { name, partitions }, states }) {
