@@ -89,7 +89,6 @@
     <kafka.version>4.4.0</kafka.version>
     <h2.version>2.4.240</h2.version>
     <nats.version>2.25.3</nats.version>
-    <jmh.version>1.37</jmh.version>
 
     <!-- The checks that are excluded from -Xlint:all. -->
     <lint.excluded>-processing,-serial,-classfile</lint.excluded>
@@ -657,12 +656,6 @@
       </dependency>
 
       <!-- Benchmarks only. -->
-      <!-- Micro-benchmarks that the JIT compiler does not fool: the JDK's own harness. -->
-      <dependency>
-        <groupId>org.openjdk.jmh</groupId>
-        <artifactId>jmh-core</artifactId>
-        <version>${jmh.version}</version>
-      </dependency>
       <!-- The client of one of the peers that Millrace is measured beside. -->
       <dependency>
         <groupId>io.nats</groupId>

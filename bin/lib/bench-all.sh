@@ -11,8 +11,8 @@ suite() {
 
 brief='--seconds 1 --warm-up 1 --first-warm-up 0'
 suite streams 45 '--seconds 5 --warm-up 2 --first-warm-up 120 --megabytes 500' "$brief --megabytes 10" \
-  --systems millrace,millrace-kafka,millrace-generated,millrace-secure,kafka,kafka-flushed,nats,nats-flushed \
-  --scenarios read-12p,latency,1KiB-1p,1KiB-12p --only=1KiB-1p=millrace,kafka,nats \
+  --systems millrace,millrace-kafka,millrace-generated,millrace-secure,kafka,kafka-flushed,nats \
+  --scenarios read-12p,latency,1KiB-1p,1KiB-12p --only=1KiB-1p=millrace,kafka \
   --only={read-12p,latency}=millrace,millrace-generated,kafka,nats
 suite keyed 25 '--seconds 7 --warm-up 2 --first-warm-up 120' "$brief" \
   --systems millrace-kafka,kafka,kafka-flushed --scenarios keyed-12p,keyed-100p,keyed-1000p,keyed-delivery \
@@ -32,7 +32,7 @@ suite tiered 5 '--megabytes 2000' '--seconds 1 --megabytes 150' tiered
 suite schemas 2 '--seconds 4' '--seconds 1' schemas
 suite delay 3 '--seconds 4' '--seconds 1' delay
 suite standby 11 '--seconds 10' '--seconds 1 --megabytes 20' standby
-suite events 2 '' '--rounds 1' scenarios events
+suite events 2 '' '--rounds 1' events
 
 usage() {
   cat <<TEXT

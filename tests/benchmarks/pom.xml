@@ -12,7 +12,7 @@
   </parent>
   <artifactId>millrace-benchmarks</artifactId>
   <name>Millrace benchmarks</name>
-  <description>The cluster benchmarks and micro-benchmarks of bin/bench. The build does not run them.</description>
+  <description>The benchmarks of bin/bench. The build does not run them.</description>
 
   <dependencies>
     <dependency>
@@ -31,20 +31,12 @@
     </dependency>
     <dependency>
       <groupId>io.millrace</groupId>
-      <artifactId>millrace-partition</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.millrace</groupId>
       <artifactId>millrace-object-store</artifactId>
     </dependency>
     <dependency>
       <groupId>io.millrace</groupId>
       <artifactId>millrace-test-support</artifactId>
       <scope>compile</scope>
-    </dependency>
-    <dependency>
-      <groupId>org.openjdk.jmh</groupId>
-      <artifactId>jmh-core</artifactId>
     </dependency>
     <dependency>
       <groupId>org.apache.kafka</groupId>
@@ -82,20 +74,6 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <groups>any() | none()</groups>
-        </configuration>
-      </plugin>
-      <!-- JMH's annotation processor generates the measurement loops. -->
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-compiler-plugin</artifactId>
-        <configuration>
-          <annotationProcessorPaths combine.children="append">
-            <path>
-              <groupId>org.openjdk.jmh</groupId>
-              <artifactId>jmh-generator-annprocess</artifactId>
-              <version>${jmh.version}</version>
-            </path>
-          </annotationProcessorPaths>
         </configuration>
       </plugin>
       <plugin>

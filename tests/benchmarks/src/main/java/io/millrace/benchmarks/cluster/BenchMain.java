@@ -41,25 +41,18 @@ import picocli.CommandLine.Parameters;
             "",
             "Starts three servers and one client process per system, runs the same workload on each system"
                     + " in turn, and prints medians, ranges and ratios. Requires Linux, because it reads /proc."
-                    + " 'bin/bench micro' runs the microbenchmarks."
         },
         footer = {
             "",
-            "Systems: millrace (the Java client), millrace-unflushed (flush.policy=os),"
-                    + " millrace-generated (a generated Akka gRPC client),"
+            "Systems: millrace (the Java client), millrace-generated (a generated Akka gRPC client),"
                     + " millrace-kafka (Kafka's client), millrace-secure (TLS, password, ACLs),"
                     + " millrace-baseline and millrace-baseline-kafka (the brokers of --baseline; only if named),"
-                    + " kafka (default flush), kafka-flushed (flush.messages=1), nats (if nats-server is installed),"
-                    + " nats-flushed (sync_interval: always; requires nats-server 2.10 or later).",
-            "Scenarios of 'writes': 1KiB-1p, 1KiB-12p, 1KiB-300p, 100B-1p, 100B-12p (throughput), latency"
-                    + " (1,000 records/s), batch (single records compared with one batch).",
-            "Scenarios of 'reads': read-1p, read-12p (a whole topic, warm and cold), fan-out (20 consumers),"
-                    + " delivery (end-to-end latency at 1,000 records/s), rebalance (members join and leave;"
-                    + " not for NATS).",
+                    + " kafka (default flush), kafka-flushed (flush.messages=1), nats (if nats-server is installed).",
+            "Scenarios of 'writes': 1KiB-1p, 1KiB-12p (throughput), latency (1,000 records/s).",
+            "Scenario of 'reads': read-12p (a whole topic, warm and cold).",
             "Scenarios of 'keyed', with Kafka's client at its default settings: keyed-12p, keyed-100p,"
-                    + " keyed-1000p, keyed-100B (throughput),"
-                    + " keyed-delivery (end-to-end latency at 2,000 records/s over 100 partitions), mostly-idle"
-                    + " (a consumer of 1,000 partitions, one of which gets 100 records/s).",
+                    + " keyed-1000p (throughput),"
+                    + " keyed-delivery (end-to-end latency at 2,000 records/s over 100 partitions).",
             "Scenarios of 'queues': queues, queues-lz4 and queues-unbatched."
                     + " 16 consumers share a backlog in 8 partitions, and acknowledge each message."
                     + " Without options, 'bin/bench fairness' runs first.",
@@ -281,8 +274,7 @@ public final class BenchMain implements Callable<Integer> {
             case MILLRACE_BASELINE ->
                 new MillraceCluster(Objects.requireNonNullElse(baseline, home), baselineJavaOptions, own, port, false);
             case KAFKA, KAFKA_FLUSHED -> new KafkaCluster(kafkaVersion, home, own, port);
-            case NATS -> new NatsCluster(false, own, port);
-            case NATS_FLUSHED -> new NatsCluster(true, own, port);
+            case NATS -> new NatsCluster(own, port);
         };
     }
 

@@ -5,7 +5,6 @@ import io.millrace.benchmarks.machine.ProcessUsage;
 import io.millrace.cli.load.LoadGenerator;
 import io.millrace.cli.load.Payloads;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
@@ -17,9 +16,6 @@ import org.jspecify.annotations.Nullable;
 public final class Driver {
     /** The rate of paced scenarios, in records per second. */
     public static final int PACED_PER_SECOND = 1_000;
-
-    /** The repetitions of each measurement in the batch scenario. The median is reported. */
-    private static final int ROUNDS = 3;
 
     /** The CPU usage below which the servers count as idle. */
     private static final double IDLE_CORES = 0.4;
@@ -46,7 +42,7 @@ public final class Driver {
             if (task.kind().work == Scenario.Workload.QUEUES) {
                 new QueueScenario(client, task).fill();
             } else if (task.kind() == Scenario.Kind.READ) {
-                new ReadScenarios(client, task).write(task.megabytes());
+                new ReadScenario(client, task).fill();
             }
             topic = task.topic();
         }
@@ -83,19 +79,13 @@ public final class Driver {
     }
 
     private TaskResult measure(Task task) throws Exception {
-        ReadScenarios reads = new ReadScenarios(client, task);
         return switch (task.kind()) {
             case READY -> ready(task);
             case THROUGHPUT -> throughput(task);
             case LATENCY -> latency(task);
-            case BATCH -> batch(task);
             case KEYED -> new KeyedScenarios((KafkaLoadClient) client, task).throughput();
             case KEYED_DELIVERY -> new KeyedScenarios((KafkaLoadClient) client, task).delivery();
-            case MOSTLY_IDLE -> new KeyedScenarios((KafkaLoadClient) client, task).mostlyIdle();
-            case READ -> reads.read();
-            case FAN_OUT -> reads.fanOut();
-            case DELIVERY -> reads.delivery();
-            case REBALANCE -> new RebalanceScenario(client, task).run();
+            case READ -> new ReadScenario(client, task).read();
             case QUEUES, QUEUES_COMPRESSED, QUEUES_UNBATCHED -> new QueueScenario(client, task).run();
             case TRANSACTIONS -> new TransactionScenario((KafkaLoadClient) client, task).run();
         };
@@ -119,7 +109,6 @@ public final class Driver {
         metrics.put(Metric.CLIENT_CPU, meter.clientCpuSeconds() / result.acknowledged() * 1e6);
         metrics.put(Metric.SERVER_CPU, meter.serverCpuSeconds() / result.acknowledged() * 1e6);
         metrics.put(Metric.SERVER_RSS, meter.serverRssMebibytes());
-        metrics.put(Metric.SERVER_RSS_PER_RECORDS, meter.serverRssMebibytes() / result.acknowledged() * 1e6);
         return new TaskResult(null, metrics);
     }
 
@@ -145,51 +134,6 @@ public final class Driver {
             }
             return result;
         }
-    }
-
-    private TaskResult batch(Task task) throws Exception {
-        List<byte[]> values = Payloads.random(task.recordBytes());
-        try (LoadClient.Sender single = client.sender(task.topic(), task.partitions(), values, false);
-                LoadClient.Sender batching = client.sender(task.topic(), task.partitions(), values, true)) {
-            asBatch(batching, 100);
-            oneAtATime(single, 100);
-            Map<Metric, Double> metrics = new EnumMap<>(Metric.class);
-            metrics.put(Metric.SINGLE_10, median(() -> oneAtATime(single, 10)));
-            metrics.put(Metric.BATCH_10, median(() -> asBatch(batching, 10)));
-            metrics.put(Metric.SINGLE_100, median(() -> oneAtATime(single, 100)));
-            metrics.put(Metric.BATCH_100, median(() -> asBatch(batching, 100)));
-            metrics.put(Metric.SINGLE_1000, median(() -> oneAtATime(single, 1_000)));
-            metrics.put(Metric.BATCH_1000, median(() -> asBatch(batching, 1_000)));
-            return new TaskResult(null, metrics);
-        }
-    }
-
-    /** A timed operation. */
-    private interface Round {
-        double millis() throws Exception;
-    }
-
-    private static double median(Round round) throws Exception {
-        double[] millis = new double[ROUNDS];
-        for (int i = 0; i < ROUNDS; i++) {
-            millis[i] = round.millis();
-        }
-        Arrays.sort(millis);
-        return millis[ROUNDS / 2];
-    }
-
-    private static double oneAtATime(LoadClient.Sender sender, int count) throws Exception {
-        long start = System.nanoTime();
-        for (int i = 0; i < count; i++) {
-            send(sender, i, 1);
-        }
-        return (System.nanoTime() - start) / 1e6;
-    }
-
-    private static double asBatch(LoadClient.Sender sender, int count) throws Exception {
-        long start = System.nanoTime();
-        send(sender, 0, count);
-        return (System.nanoTime() - start) / 1e6;
     }
 
     /** Sends records and waits until they are acknowledged. */

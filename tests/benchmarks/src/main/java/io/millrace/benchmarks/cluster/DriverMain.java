@@ -46,13 +46,12 @@ final class DriverMain {
 
     private static LoadClient client(SystemUnderTest system, String bootstrap, Path serverDirectory) throws Exception {
         return switch (system) {
-            case MILLRACE, MILLRACE_BASELINE -> new MillraceLoadClient(bootstrap, true);
-            case MILLRACE_UNFLUSHED -> new MillraceLoadClient(bootstrap, false);
+            case MILLRACE, MILLRACE_BASELINE -> new MillraceLoadClient(bootstrap);
             case MILLRACE_GENERATED -> new GeneratedLoadClient(bootstrap);
-            case MILLRACE_SECURE -> new MillraceLoadClient(new BenchUser(serverDirectory).client(bootstrap), true);
+            case MILLRACE_SECURE -> new MillraceLoadClient(new BenchUser(serverDirectory).client(bootstrap));
             case KAFKA, MILLRACE_KAFKA, MILLRACE_BASELINE_KAFKA -> new KafkaLoadClient(bootstrap, false);
             case KAFKA_FLUSHED -> new KafkaLoadClient(bootstrap, true);
-            case NATS, NATS_FLUSHED -> new NatsLoadClient(bootstrap);
+            case NATS -> new NatsLoadClient(bootstrap);
         };
     }
 }

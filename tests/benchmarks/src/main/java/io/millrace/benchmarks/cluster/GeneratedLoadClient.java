@@ -36,7 +36,7 @@ final class GeneratedLoadClient extends MillraceLoadClient {
     private final MessageServiceClient messages;
 
     GeneratedLoadClient(String bootstrap) {
-        super(bootstrap, true);
+        super(bootstrap);
         messages = MessageServiceClient.create(MillraceGrpc.settings(bootstrap, system), system);
     }
 

@@ -151,7 +151,7 @@ final class KafkaLoadClient implements LoadClient {
 
     @Override
     public Receiver receive(String topic, int partitions, IntConsumer handler) {
-        KafkaConsumer<byte[], byte[]> consumer = consumer(Map.of());
+        KafkaConsumer<byte[], byte[]> consumer = consumer();
         List<TopicPartition> all = IntStream.range(0, partitions)
                 .mapToObj(partition -> new TopicPartition(topic, partition))
                 .toList();
@@ -161,28 +161,8 @@ final class KafkaLoadClient implements LoadClient {
                 consumer, wait -> consumer.poll(wait).forEach(record -> handler.accept(record.value().length)));
     }
 
-    /** Uses the protocol of KIP-848, in which the broker assigns partitions and only those that move are revoked. */
-    @Override
-    public Receiver receiveInGroup(String topic, String group, IntConsumer handler) {
-        KafkaConsumer<byte[], byte[]> consumer = consumer(Map.of(
-                ConsumerConfig.GROUP_ID_CONFIG,
-                group,
-                ConsumerConfig.GROUP_PROTOCOL_CONFIG,
-                "consumer",
-                ConsumerConfig.AUTO_OFFSET_RESET_CONFIG,
-                "earliest"));
-        consumer.subscribe(List.of(topic));
-        return new PollingThread(
-                consumer, wait -> consumer.poll(wait).forEach(record -> handler.accept(record.partition())));
-    }
-
-    /**
-     * Creates a consumer.
-     *
-     * @param more settings in addition to the common ones
-     */
-    private KafkaConsumer<byte[], byte[]> consumer(Map<String, Object> more) {
-        Map<String, Object> settings = new HashMap<>(more);
+    private KafkaConsumer<byte[], byte[]> consumer() {
+        Map<String, Object> settings = new HashMap<>();
         settings.put(ConsumerConfig.BOOTSTRAP_SERVERS_CONFIG, bootstrap);
         settings.put(ConsumerConfig.MAX_POLL_RECORDS_CONFIG, POLL_RECORDS_MAX);
         return new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());

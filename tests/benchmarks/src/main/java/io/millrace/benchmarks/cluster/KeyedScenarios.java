@@ -31,7 +31,6 @@ import org.apache.kafka.common.serialization.StringSerializer;
 final class KeyedScenarios {
     static final int KEYS = 100_000;
     static final int DELIVERY_PER_SECOND = 2_000;
-    static final int IDLE_PER_SECOND = 100;
 
     private static final Map<Metric, String> COUNTERS = Map.of(
             Metric.PROPOSALS, "millrace_proposals_total",
@@ -51,20 +50,13 @@ final class KeyedScenarios {
     }
 
     TaskResult throughput() throws Exception {
-        produce(0, KEYS);
+        produce(0);
         return new TaskResult(null, metrics);
     }
 
-    TaskResult delivery() throws Exception {
-        return deliver(DELIVERY_PER_SECOND, KEYS);
-    }
-
-    TaskResult mostlyIdle() throws Exception {
-        return deliver(IDLE_PER_SECOND, 1);
-    }
-
     /** Measures the latency from each record's scheduled time, so that a stalled producer does not hide it. */
-    private TaskResult deliver(int rate, int keys) throws Exception {
+    TaskResult delivery() throws Exception {
+        int rate = DELIVERY_PER_SECOND;
         Histogram micros = new ConcurrentHistogram(3);
         CountDownLatch measured = new CountDownLatch(rate * task.seconds());
         var receiver = consume(value -> {
@@ -75,7 +67,7 @@ final class KeyedScenarios {
             }
         });
         try (receiver) {
-            produce(rate, keys);
+            produce(rate);
             await(measured);
         }
         metrics.put(Metric.END_TO_END_P50, micros.getValueAtPercentile(50) / 1e3);
@@ -95,12 +87,12 @@ final class KeyedScenarios {
                 consumer, wait -> consumer.poll(wait).forEach(record -> handler.accept(record.value())));
     }
 
-    private void produce(int rate, int keys) throws Exception {
+    private void produce(int rate) throws Exception {
         LoadGenerator load =
                 new LoadGenerator(rate, Duration.ofSeconds(task.warmUpSeconds()), Duration.ofSeconds(task.seconds()));
         try (var producer =
                 new KafkaProducer<>(client.defaultSettings(), new StringSerializer(), new ByteArraySerializer())) {
-            KeyedSender sender = new KeyedSender(producer, keys);
+            KeyedSender sender = new KeyedSender(producer);
             Map<Metric, Double> before = countWork();
             LoadGenerator.Result result = load.run(sender, sender);
             if (result.failed() > 0) {
@@ -155,12 +147,10 @@ final class KeyedScenarios {
     private final class KeyedSender implements LoadGenerator.Target, LoadGenerator.Listener {
         private final List<byte[]> values = Payloads.random(task.recordBytes());
         private final KafkaProducer<String, byte[]> producer;
-        private final int keys;
         private int sent;
 
-        KeyedSender(KafkaProducer<String, byte[]> producer, int keys) {
+        KeyedSender(KafkaProducer<String, byte[]> producer) {
             this.producer = producer;
-            this.keys = keys;
         }
 
         @Override
@@ -169,7 +159,7 @@ final class KeyedScenarios {
             byte[] value = values.get((int) (number % values.size()));
             ByteBuffer.wrap(value).putLong(number); // The producer copies the value before it returns.
             var unused = producer.send(
-                    new ProducerRecord<>(task.topic(), "key-" + number % keys, value),
+                    new ProducerRecord<>(task.topic(), "key-" + number % KEYS, value),
                     (metadata, failure) -> acknowledgement.completed(failure));
         }
 

@@ -40,14 +40,6 @@ public interface LoadClient extends AutoCloseable {
      */
     Receiver receive(String topic, int partitions, IntConsumer handler) throws Exception;
 
-    /**
-     * Starts a group member that consumes the topic on its own thread. A group without committed offsets starts at the
-     * beginning.
-     *
-     * @param handler receives the partition of each record, including empty ones
-     */
-    Receiver receiveInGroup(String topic, String group, IntConsumer handler) throws Exception;
-
     /** Creates a share group, or its equivalent, that starts at the topic's beginning. */
     void createQueue(String topic, String group, int partitions) throws Exception;
 

@@ -15,32 +15,14 @@ enum Metric {
     MEASURED_SECONDS("measured duration, s"),
     WRITE_CALLS("server write calls per record"),
     SERVER_RSS("RSS of the three servers, MiB"),
-    /**
-     * A broker's memory does not grow with the data it receives, so this value falls with longer runs. Only its ratios
-     * are meaningful.
-     */
-    SERVER_RSS_PER_RECORDS("RSS per million records of the run, MiB"),
     P50("acknowledgement latency, p50, ms"),
     P99("acknowledgement latency, p99, ms"),
     P999("acknowledgement latency, p99.9, ms"),
-    SINGLE_10("10 records one at a time, ms"),
-    BATCH_10("10 records in one batch, ms"),
-    SINGLE_100("100 records one at a time, ms"),
-    BATCH_100("100 records in one batch, ms"),
-    SINGLE_1000("1,000 records one at a time, ms"),
-    BATCH_1000("1,000 records in one batch, ms"),
     READ_WARM("records/s read, warm"),
     READ_COLD("records/s read, cold"),
     FROM_DISK("share of the cold read from disk, %"),
-    READ_BY_ALL("records/s, all consumers together"),
     END_TO_END_P50("end-to-end latency, p50, ms"),
     END_TO_END_P99("end-to-end latency, p99, ms"),
-    END_TO_END_P999("end-to-end latency, p99.9, ms"),
-    PAUSE_BASELINE("longest partition pause without rebalances, ms"),
-    PAUSE_RETAINED("longest pause of a retained partition during rebalances, ms"),
-    PAUSE_MOVED("longest pause of a moved partition, ms"),
-    REBALANCE_TIME("longest rebalance, s"),
-    MOVED("partitions moved by four rebalances"),
     TRANSACTIONS_PER_SECOND("committed transactions/s"),
     COMMIT_P50("commit latency, p50, ms"),
     COMMIT_P99("commit latency, p99, ms");

@@ -23,20 +23,13 @@ import java.util.function.IntConsumer;
  * allows. That is as many bytes as with the default settings.
  */
 public class MillraceLoadClient implements LoadClient {
-    private final Map<String, String> topicSettings;
     private final MillraceClient client;
 
-    /**
-     * Creates a client.
-     *
-     * @param flushed whether records are flushed to disk before they are acknowledged
-     */
-    public MillraceLoadClient(String bootstrap, boolean flushed) {
-        this(MillraceClient.builder().bootstrap(bootstrap), flushed);
+    public MillraceLoadClient(String bootstrap) {
+        this(MillraceClient.builder().bootstrap(bootstrap));
     }
 
-    MillraceLoadClient(MillraceClient.Builder builder, boolean flushed) {
-        topicSettings = flushed ? Map.of() : Map.of("flush.policy", "os");
+    MillraceLoadClient(MillraceClient.Builder builder) {
         client = builder.timeout(Duration.ofSeconds(60)).build();
     }
 
@@ -46,7 +39,7 @@ public class MillraceLoadClient implements LoadClient {
 
     @Override
     public void createTopic(String topic, int partitions) {
-        client.admin().createTopic(topic, partitions, 3, topicSettings);
+        client.admin().createTopic(topic, partitions, 3);
     }
 
     @Override
@@ -91,15 +84,6 @@ public class MillraceLoadClient implements LoadClient {
         return new PollingThread(consumer, wait -> consumer.poll(wait)
                 .forEach(record ->
                         handler.accept(Objects.requireNonNull(record.value()).size())));
-    }
-
-    @Override
-    public Receiver receiveInGroup(String topic, String group, IntConsumer handler) {
-        Consumer consumer = client.newConsumer(
-                ConsumerSettings.DEFAULT.withPollRecordsMax(POLL_RECORDS_MAX).withGroup(group));
-        consumer.subscribe(List.of(topic));
-        return new PollingThread(consumer, wait -> consumer.poll(wait)
-                .forEach(record -> handler.accept(record.topicPartition().partition())));
     }
 
     @Override

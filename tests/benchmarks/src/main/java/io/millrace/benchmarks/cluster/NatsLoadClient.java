@@ -21,8 +21,8 @@ import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 
 /**
- * The NATS JetStream client. JetStream has no partitions, so each partition is a separate stream. It has no batches
- * either. Its documentation recommends asynchronous publishing with a limit on unacknowledged messages.
+ * The NATS JetStream client. JetStream has no partitions, so each partition is a separate stream. Records are published
+ * one by one, with a limit on unacknowledged ones, so the write rate is not comparable with that of batching clients.
  */
 final class NatsLoadClient implements LoadClient {
     /** The maximum number of unacknowledged records. */
@@ -119,11 +119,6 @@ final class NatsLoadClient implements LoadClient {
                     ordered);
         }
         return () -> connection.closeDispatcher(dispatcher);
-    }
-
-    @Override
-    public Receiver receiveInGroup(String topic, String group, IntConsumer handler) {
-        throw new UnsupportedOperationException("JetStream has no consumer groups");
     }
 
     /** Creates a durable pull consumer for each stream. It has the stream's three replicas. */

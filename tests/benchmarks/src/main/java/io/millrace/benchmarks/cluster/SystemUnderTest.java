@@ -6,10 +6,6 @@ public enum SystemUnderTest {
             "millrace",
             ClusterKind.MILLRACE,
             "Java client over gRPC, quickstart settings; fsync on a majority before it acknowledges"),
-    MILLRACE_UNFLUSHED(
-            "millrace-unflushed",
-            ClusterKind.MILLRACE,
-            "the same with flush.policy=os: flushing is left to the operating system"),
     MILLRACE_GENERATED(
             "millrace-generated",
             ClusterKind.MILLRACE,
@@ -27,9 +23,7 @@ public enum SystemUnderTest {
     KAFKA("kafka", ClusterKind.KAFKA, "acks=all, idempotent; flushing is left to the operating system"),
     KAFKA_FLUSHED(
             "kafka-flushed", ClusterKind.KAFKA_FLUSHED, "the same with flush.messages=1: fsync after each append"),
-    NATS("nats", ClusterKind.NATS, "JetStream, file storage, 3 replicas; fsync every two minutes"),
-    NATS_FLUSHED(
-            "nats-flushed", ClusterKind.NATS_FLUSHED, "the same with sync_interval: always: fsync after each write");
+    NATS("nats", ClusterKind.NATS, "JetStream, file storage, 3 replicas; fsync every two minutes");
 
     /** The servers that a system uses. Two systems may share the same servers with different settings. */
     enum ClusterKind {
@@ -39,8 +33,7 @@ public enum SystemUnderTest {
         KAFKA,
         /** Separate servers, because the idle partitions of a kept topic cost CPU time in Kafka. */
         KAFKA_FLUSHED,
-        NATS,
-        NATS_FLUSHED
+        NATS
     }
 
     final String label;
@@ -55,11 +48,11 @@ public enum SystemUnderTest {
 
     /** Returns whether this is the system's default flush configuration. */
     boolean isDefault() {
-        return this != MILLRACE_UNFLUSHED && this != KAFKA_FLUSHED && this != NATS_FLUSHED;
+        return this != KAFKA_FLUSHED;
     }
 
     boolean isNats() {
-        return this == NATS || this == NATS_FLUSHED;
+        return this == NATS;
     }
 
     public boolean usesKafkaClient() {

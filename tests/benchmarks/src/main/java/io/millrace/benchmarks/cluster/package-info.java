@@ -18,9 +18,6 @@
  *       for an assignment. "Cold" means that the operating system was told to drop the servers' files from its cache
  *       ({@code POSIX_FADV_DONTNEED}), and the bytes then read from disk are reported too. The host cache of a virtual
  *       disk is not dropped.
- *   <li>Group members each poll on their own thread, with their client's defaults. Kafka's members use the protocol of
- *       KIP-848. The pause of a partition is the time between two of its processed records, which are produced every 12
- *       ms.
  * </ul>
  */
 @NullMarked

@@ -54,7 +54,7 @@ final class NetworkDelayBenchMain extends PairedBench {
                 "-Dmillrace.cleanup-interval=1s -Dmillrace.leader-balance.enabled=off -Dmillrace.cluster.host="
                         + PROXY_HOST + " -Dmillrace.cluster.bind-host=127.0.0.1",
                 newDirectory());
-        MillraceLoadClient load = closeLater(new MillraceLoadClient(cluster.bootstrap(), true));
+        MillraceLoadClient load = closeLater(new MillraceLoadClient(cluster.bootstrap()));
         for (Workload workload : WORKLOADS) {
             var settings = Map.of("retention.bytes", Integer.toString(64 << 20));
             load.client().admin().createTopic(workload.name(), workload.partitions(), ServerCluster.COUNT, settings);

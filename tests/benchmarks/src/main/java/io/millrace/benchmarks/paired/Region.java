@@ -39,7 +39,7 @@ final class Region implements AutoCloseable {
         this.host = host;
         this.basePort = basePort;
         this.logs = Files.createDirectories(logs.resolve(host));
-        this.load = new MillraceLoadClient(addresses(Port.CLIENT), true);
+        this.load = new MillraceLoadClient(addresses(Port.CLIENT));
     }
 
     /** Starts the brokers without waiting for them. */

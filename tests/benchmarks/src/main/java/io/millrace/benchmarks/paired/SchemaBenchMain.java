@@ -52,7 +52,7 @@ final class SchemaBenchMain extends PairedBench {
     void measure() throws Exception {
         MillraceCluster cluster =
                 startCluster("-Dmillrace.cleanup-interval=1s -Dmillrace.leader-balance.enabled=off", newDirectory());
-        MillraceLoadClient load = closeLater(new MillraceLoadClient(cluster.bootstrap(), true));
+        MillraceLoadClient load = closeLater(new MillraceLoadClient(cluster.bootstrap()));
         int id = 0;
         for (String level : List.of("none", "id", "payload")) {
             var settings = Map.of("value.schema.validation", level, "retention.bytes", Integer.toString(64 << 20));

@@ -101,7 +101,7 @@ final class TieredBenchMain extends PairedBench {
         return closeLater(new TieredScenarios(
                 cluster,
                 directory,
-                closeLater(new MillraceLoadClient(cluster.bootstrap(), true)),
+                closeLater(new MillraceLoadClient(cluster.bootstrap())),
                 closeLater(ObjectStores.open(url)),
                 Duration.ofSeconds(seconds)));
     }

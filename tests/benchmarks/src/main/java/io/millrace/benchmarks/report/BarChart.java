@@ -20,8 +20,7 @@ final class BarChart {
             new Series("millrace-kafka", "Millrace, Kafka API", "#6cb0f5"),
             new Series("kafka", "Kafka", "#e08a1e"),
             new Series("kafka-flushed", "Kafka, fsync", "#f0c388"),
-            new Series("nats", "NATS", "#8c959f"),
-            new Series("nats-flushed", "NATS, fsync", "#c4cad1"));
+            new Series("nats", "NATS", "#8c959f"));
 
     private static final String TITLE =
             """
@@ -39,10 +38,11 @@ final class BarChart {
     private int rowTop;
     private int height = 40;
 
-    /** Adds a panel. The texts must be valid XML. */
-    void add(String title, String unit, Results results, Figure figure) {
+    /** Adds a panel without the omitted systems. The texts must be valid XML. */
+    void add(String title, String unit, Results results, Figure figure, List<String> omitted) {
         Map<Series, Spread> bars = new LinkedHashMap<>();
         SERIES.forEach(series -> results.spread(figure, series.system).ifPresent(spread -> bars.put(series, spread)));
+        bars.keySet().removeIf(series -> omitted.contains(series.system));
         double scale = BAR_WIDTH_MAX / bars.values().stream().map(Spread::max).reduce(1e-9, Math::max);
         int column = panels++ % COLUMNS;
         if (column == 0) {
@@ -70,7 +70,7 @@ final class BarChart {
              font-family="Helvetica, Arial, sans-serif" font-size="12" fill="#1f2328">
             <rect width="100%%" height="100%%" fill="white"/>
             <text x="14" y="24">Medians and ranges, with servers and client on one machine.
-            Millrace fsyncs before it acknowledges. Kafka and NATS do so only where marked.</text>
+            Millrace fsyncs before it acknowledges. Kafka does so only where marked, and NATS does not.</text>
             %s</svg>
             """,
                 height,

@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
  * <ul>
  *   <li>{@code !table | suite | column...} starts a table;
  *   <li>{@code !row | label | scenario | metric} adds a row;
- *   <li>{@code !chart | title | unit} adds the preceding row to the chart;
+ *   <li>{@code !chart | title | unit | system...} adds the preceding row to the chart, without these systems;
  *   <li>{@code !conditions} lists the failed suites and the notes, and {@code !suites} how each suite was run.
  * </ul>
  */
@@ -49,7 +49,8 @@ record Report(String page, String chart) {
                     figure = new Figure(fields.get(2), fields.get(3));
                     page.append(ResultsTable.line(ResultsTable.row(fields.get(1), columns, results, figure)));
                 }
-                case "!chart" -> chart.add(fields.get(1), fields.get(2), results, figure);
+                case "!chart" ->
+                    chart.add(fields.get(1), fields.get(2), results, figure, fields.subList(3, fields.size()));
                 case "!conditions" -> conditions(suites).forEach(note -> page.append("- " + note + "\n"));
                 case "!suites" -> suites.forEach(suite -> page.append(suite.row()));
                 default -> page.append(line).append('\n');

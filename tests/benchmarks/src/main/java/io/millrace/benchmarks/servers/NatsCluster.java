@@ -10,18 +10,12 @@ import java.util.stream.Stream;
 
 /** A JetStream cluster of the locally installed {@code nats-server}. */
 public final class NatsCluster implements ServerCluster {
-    private final boolean flushed;
     private final Path directory;
     private final int basePort;
     private final ProcessGroup processes = new ProcessGroup();
 
-    /**
-     * Creates the cluster without starting it.
-     *
-     * @param flushed whether each record is flushed to disk; requires version 2.10 or later
-     */
-    public NatsCluster(boolean flushed, Path directory, int basePort) {
-        this.flushed = flushed;
+    /** Creates the cluster without starting it. */
+    public NatsCluster(Path directory, int basePort) {
         this.directory = directory;
         this.basePort = basePort;
     }
@@ -75,14 +69,13 @@ public final class NatsCluster implements ServerCluster {
                 listen: "127.0.0.1:%d"
                 # The default of 64 MB disconnects a client that reads 12 streams at once.
                 max_pending: 1GB
-                jetstream { store_dir: "%s"%s }
+                jetstream { store_dir: "%s" }
                 cluster { name: bench, listen: "127.0.0.1:%d", routes: [%s] }
                 """
                 .formatted(
                         id,
                         basePort + id - 1,
                         directory.resolve("data-" + id),
-                        flushed ? ", sync_interval: always" : "",
                         basePort + COUNT + id - 1,
                         ProcessGroup.addresses(basePort + COUNT, "nats://"));
     }

@@ -62,6 +62,15 @@ class ReportTest {
     }
 
     @Test
+    void chartLeavesOutTheNamedSystems() {
+        var results = ResultsTest.results("millrace 1 10", "nats 1 50");
+        var suites = List.of(new Report.Suite("first", List.of("ok"), List.of(), results));
+        String template = "!table | first | millrace\n!row | Rate | writes | records/s\n!chart | Writes | rate | nats";
+
+        assertThat(Report.of(template, suites).chart()).contains(">Millrace<").doesNotContain(">NATS<");
+    }
+
+    @Test
     void publishedTemplateRendersWithTheSuitesOfTheScript(@TempDir Path directory) throws Exception {
         List<String> arguments = new ArrayList<>(List.of("results-template.txt", directory.toString()));
         Pattern.compile("(?m)^suite (\\S+)")
