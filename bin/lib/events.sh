@@ -34,7 +34,6 @@ quickstart() {
 trap 'quickstart stop >/dev/null 2>&1 || true; rm -rf "$data"' EXIT
 quickstart start >/dev/null
 
-mkdir -p "$out"
 paces=()
 for _ in $(seq "$rounds"); do paces+=(0); done
 for _ in $(seq "$runs"); do paces+=(0 4000); done

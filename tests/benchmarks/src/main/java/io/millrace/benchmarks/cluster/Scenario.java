@@ -101,9 +101,12 @@ enum Scenario {
             return work == Workload.WRITES || work == Workload.READS || system.usesKafkaClient();
         }
 
-        /** Returns whether consecutive runs share a topic, because it takes long to create or to fill. */
+        /**
+         * Returns whether consecutive runs share a topic, because it takes long to create or to fill. A topic that is
+         * written at full speed is never kept, because it would grow by tens of gigabytes during the warm-up.
+         */
         boolean keepsTopic() {
-            return work == Workload.KEYED || work == Workload.QUEUES || this == READ;
+            return this == KEYED_DELIVERY || work == Workload.QUEUES || this == READ;
         }
 
         List<Metric> metrics() {

@@ -10,7 +10,7 @@
  *   <li>Ratios are computed between adjacent runs of the same repetition, and the order of the systems changes between
  *       repetitions.
  *   <li>Before any measurement, each system has led on each of its servers, with records of each size.
- *   <li>Each run has its own topic, except that keyed, read and queue runs with as many partitions share one. A run
+ *   <li>Each run has its own topic, except that the runs of a delivery, read or queue scenario share one. A run
  *       starts when the servers are idle and after a {@code sync}, so that it does not pay for earlier work.
  *   <li>One thread produces the same values in the same loop ({@code Load}), with each system's own Java client.
  *   <li>Latency is measured from the time at which a record was scheduled to be sent.
