@@ -25,6 +25,12 @@
         <type>pom</type>
         <scope>import</scope>
       </dependency>
+      <!-- Akka asks for SLF4J 1.7, which ignores this Logback. Maven would choose by the order of the dependencies. -->
+      <dependency>
+        <groupId>org.slf4j</groupId>
+        <artifactId>slf4j-api</artifactId>
+        <version>2.0.20</version>
+      </dependency>
       <!-- Akka Management asks for an older Akka HTTP, whose modules must all have one version. -->
       <dependency>
         <groupId>com.typesafe.akka</groupId>
