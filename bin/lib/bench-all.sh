@@ -32,14 +32,16 @@ suite tiered 5 '--megabytes 2000' '--seconds 1 --megabytes 150' tiered
 suite schemas 2 '--seconds 4' '--seconds 1' schemas
 suite delay 3 '--seconds 4' '--seconds 1' delay
 suite standby 11 '--seconds 10' '--seconds 1 --megabytes 20' standby
+suite batching 5 '--seconds 2' '--seconds 1 --warm-ups 0' batching
 suite events 2 '' '--rounds 1' events
 
 usage() {
   cat <<TEXT
 Usage: bin/bench all [--out DIR] [--quick] [--report] [SUITE...]
 
-Runs the named suites, or else those that have not yet succeeded in DIR. Then writes docs/benchmark-results.md and
-docs/benchmarks.svg from all results in DIR. The exit code is 1 if a suite failed.
+Runs the named suites, or else those that have not yet succeeded in DIR. Then writes benchmark-results.md and
+benchmarks.svg from all results in DIR, and copies them to docs if every suite has run. The results of 'batching' also
+go into docs/guides/batching.md. The exit code is 1 if a suite failed.
 
   --out DIR   relative to the checkout; default: tests/benchmarks/target/all, or all-quick beside it
   --quick     a smoke test, whose figures are not meaningful; the page and the chart stay in DIR
@@ -95,6 +97,21 @@ for i in "${!chosen[@]}"; do
 done
 
 "${java[@]}" io.millrace.benchmarks.report.ReportMain tests/benchmarks/results-template.txt "$directory" "${suites[@]}"
-if [ -z "$quick" ]; then cp "$directory"/{benchmark-results.md,benchmarks.svg} docs && directory+=" and docs"; fi
+if [ -z "$quick" ] && grep -qsx ok "$directory/batching/outcome.txt"; then
+  guide=docs/guides/batching.md
+  {
+    sed '/^<!-- The results begin/q' $guide
+    echo
+    sed 's/^/- /' "$directory/batching/notes.txt"
+    awk '/^## / { inside = $0 == "## Batching"; next } inside' "$directory/benchmark-results.md"
+    sed -n '/^<!-- The results end/,$p' $guide
+  } >"$directory/batching.md"
+  cp "$directory/batching.md" $guide
+  echo "== updated $guide"
+fi
+if [ -z "$quick" ] && ! grep -q 'is incomplete: not run' "$directory/benchmark-results.md"; then
+  cp "$directory"/{benchmark-results.md,benchmarks.svg} docs
+  directory+=" and docs"
+fi
 echo "== benchmark-results.md and benchmarks.svg are in $directory"
 [ ${#failed[@]} -eq 0 ] || { echo "bench: failed: ${failed[*]}; see each suite's output.log" >&2 && exit 1; }

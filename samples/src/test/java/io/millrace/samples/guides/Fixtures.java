@@ -40,6 +40,7 @@ public final class Fixtures {
             case "README.md" -> ReadmePage.class;
             case "docs/guides/akka-grpc.md" -> AkkaGrpcPage.class;
             case "docs/guides/akka-streams.md" -> AkkaStreamsPage.class;
+            case "docs/guides/batching.md" -> BatchingPage.class;
             case "docs/guides/eventbus.md" -> EventBusPage.class;
             case "docs/guides/java-client.md" -> JavaClientPage.class;
             case "docs/guides/queues.md" -> QueuesPage.class;
@@ -62,6 +63,21 @@ public final class Fixtures {
         @Override
         List<Expectation> expectations() {
             return List.of(new Returns("greeters", prints("en: hello")));
+        }
+    }
+
+    public abstract static class BatchingPage extends Fixture {
+        @Override
+        void setUp() {
+            createTopic("orders", "tea");
+        }
+
+        @Override
+        List<Expectation> expectations() {
+            return List.of(
+                    new Returns("sendBatch", writes("orders", "milk")),
+                    new Returns("withLinger", writes("orders", "coffee")),
+                    new Returns("FetchOptions", prints("tea")));
         }
     }
 

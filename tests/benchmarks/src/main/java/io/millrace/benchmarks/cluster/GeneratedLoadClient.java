@@ -23,8 +23,8 @@ import java.util.function.IntConsumer;
 
 /**
  * The client that Akka gRPC generates, used as in docs/guides/akka-grpc.md. It sends and fetches plain records with
- * unary calls to one broker, which forwards them to the leaders. It is not idempotent, and does not retry. Topics and
- * groups go through the Java client.
+ * unary calls to one broker, which forwards them to the leaders. It is not idempotent, and does not retry. Topics are
+ * managed with the Java client.
  */
 final class GeneratedLoadClient extends MillraceLoadClient {
     private static final int CALLS_IN_FLIGHT_MAX = 32;

@@ -24,19 +24,23 @@ import java.util.stream.IntStream;
  * The NATS JetStream client. JetStream has no partitions, so each partition is a separate stream. Records are published
  * one by one, with a limit on unacknowledged ones, so the write rate is not comparable with that of batching clients.
  */
-final class NatsLoadClient implements LoadClient {
+public final class NatsLoadClient implements LoadClient {
     /** The maximum number of unacknowledged records. */
     private static final int PENDING_MAX = 4_096;
 
     private final Connection connection;
 
-    NatsLoadClient(String bootstrap) throws Exception {
+    public NatsLoadClient(String bootstrap) throws Exception {
         connection = Nats.connect(Options.builder()
                 .servers(bootstrap.split(",", -1))
                 .connectionTimeout(Duration.ofSeconds(30))
                 .requestCleanupInterval(Duration.ofSeconds(60)) // the timeout of an asynchronous publish
                 .maxReconnects(-1)
                 .build());
+    }
+
+    public Connection connection() {
+        return connection;
     }
 
     @Override
@@ -62,7 +66,8 @@ final class NatsLoadClient implements LoadClient {
         }
     }
 
-    private static String stream(String topic, int partition) {
+    /** Returns the name and the subject of a partition's stream. */
+    public static String stream(String topic, int partition) {
         return topic + "-" + partition;
     }
 
