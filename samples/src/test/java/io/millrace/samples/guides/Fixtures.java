@@ -77,7 +77,7 @@ public final class Fixtures {
             return List.of(
                     new Returns("sendBatch", writes("orders", "milk")),
                     new Returns("withLinger", writes("orders", "coffee")),
-                    new Returns("FetchOptions", prints("tea")));
+                    new Returns("withBytesMax", prints("tea")));
         }
     }
 

@@ -60,12 +60,13 @@ class ClientSettingsReferenceTest {
             """
             # Client settings
 
-            These are the settings of the [Java client](../guides/java-client.md). [Batch and tune](../guides/batching.md) explains
-            those that affect speed.
+            These are the settings of the [Java client](../guides/java-client.md).
+            [Batch and tune](../guides/batching.md) explains those that affect speed.
 
-            The client and the event bus have builders. All other settings are immutable records, and most have a `DEFAULT` and
-            `with` methods, as in `ProducerSettings.DEFAULT.withLinger(Duration.ofMillis(5))`. A value out of range causes an
-            `IllegalArgumentException`. The listed range applies while the other settings of the record have their defaults.
+            The client and the event bus have builders. All other settings are immutable records, and most have a
+            `DEFAULT` and `with` methods, as in `ProducerSettings.DEFAULT.withLinger(Duration.ofMillis(5))`. A value out
+            of range causes an `IllegalArgumentException`. The listed range applies while the other settings of the
+            record have their defaults.
 
             """;
 
