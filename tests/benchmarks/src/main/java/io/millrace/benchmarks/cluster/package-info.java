@@ -10,7 +10,7 @@
  *   <li>Ratios are computed between adjacent runs of the same repetition, and the order of the systems changes between
  *       repetitions.
  *   <li>Before any measurement, each system has led on each of its servers, with records of each size.
- *   <li>Each run has its own topic, except that keyed, read and queue runs with as many partitions share one. A run
+ *   <li>Each run has its own topic, except that the runs of a delivery, read or queue scenario share one. A run
  *       starts when the servers are idle and after a {@code sync}, so that it does not pay for earlier work.
  *   <li>One thread produces the same values in the same loop ({@code Load}), with each system's own Java client.
  *   <li>Latency is measured from the time at which a record was scheduled to be sent.
@@ -18,9 +18,6 @@
  *       for an assignment. "Cold" means that the operating system was told to drop the servers' files from its cache
  *       ({@code POSIX_FADV_DONTNEED}), and the bytes then read from disk are reported too. The host cache of a virtual
  *       disk is not dropped.
- *   <li>Group members each poll on their own thread, with their client's defaults. Kafka's members use the protocol of
- *       KIP-848. The pause of a partition is the time between two of its processed records, which are produced every 12
- *       ms.
  * </ul>
  */
 @NullMarked
