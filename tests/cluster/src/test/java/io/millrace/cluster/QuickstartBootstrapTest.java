@@ -61,7 +61,8 @@ class QuickstartBootstrapTest {
         for (String directory : List.of("bin/lib", "jdk/bin", "target")) {
             Files.createDirectories(home.resolve(directory));
         }
-        for (String script : List.of("bin/millrace", "bin/lib/archives.sh", "bin/lib/build.sh", "bin/lib/jvm.sh", "bin/lib/quickstart.sh")) {
+        for (String script : List.of(
+                "bin/millrace", "bin/lib/archives.sh", "bin/lib/build.sh", "bin/lib/jvm.sh", "bin/lib/quickstart.sh")) {
             Files.copy(checkout.resolve(script), home.resolve(script), StandardCopyOption.COPY_ATTRIBUTES);
         }
         for (String empty : List.of("README.md", "target/broker.jsa", "target/cli.jsa")) {

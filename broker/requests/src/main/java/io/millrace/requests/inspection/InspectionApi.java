@@ -222,7 +222,8 @@ public final class InspectionApi {
         int unresponsive = 0;
         for (ReplicaId replica : replicas) {
             Optional<PartitionStatus> status = statuses.getOrDefault(replica, Optional.empty())
-                    .filter(one -> !one.state().equals("RECOVERING") && !one.state().equals("FAILED"));
+                    .filter(one ->
+                            !one.state().equals("RECOVERING") && !one.state().equals("FAILED"));
             unresponsive += status.isEmpty() ? 1 : 0;
             int leaders = status.filter(one -> one.role().equals("LEADER")).isPresent() ? 1 : 0;
             long sizeBytes = status.map(PartitionStatus::sizeBytes).orElse(0L);

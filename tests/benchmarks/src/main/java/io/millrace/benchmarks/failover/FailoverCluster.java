@@ -97,8 +97,11 @@ final class FailoverCluster implements AutoCloseable {
     private ProcessBuilder configureMillrace(int id) throws IOException {
         int port = BASE_PORT + id - 1;
         String seeds = addresses(BASE_PORT + 10).replace(",", "\", \"");
-        // A single broker does not look for an existing cluster. Kafka's format step, which is not timed, has that role.
-        String quorum = network.size() == 1 ? "bootstrap-delay = 0" : "seeds = [\"" + seeds + "\"], metadata-voters = [1, 2, 3]";
+        // A single broker does not look for an existing cluster. Kafka's format step, which is not timed, has that
+        // role.
+        String quorum = network.size() == 1
+                ? "bootstrap-delay = 0"
+                : "seeds = [\"" + seeds + "\"], metadata-voters = [1, 2, 3]";
         String settings =
                 """
                 millrace {

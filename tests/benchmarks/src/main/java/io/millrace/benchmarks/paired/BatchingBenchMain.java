@@ -244,7 +244,10 @@ final class BatchingBenchMain extends PairedBench {
         long records = 0;
         long startNanos = System.nanoTime();
         while (System.nanoTime() - startNanos < TimeUnit.SECONDS.toNanos(seconds)) {
-            records += reader.fetch(records % SINGLE_RECORDS, options).join().records().size();
+            records += reader.fetch(records % SINGLE_RECORDS, options)
+                    .join()
+                    .records()
+                    .size();
         }
         return rate(records, startNanos);
     }
