@@ -17,6 +17,8 @@ suite streams 45 '--seconds 5 --warm-up 2 --first-warm-up 120 --megabytes 500' "
 suite keyed 25 '--seconds 7 --warm-up 2 --first-warm-up 120' "$brief" \
   --systems millrace-kafka,kafka,kafka-flushed --scenarios keyed-12p,keyed-100p,keyed-1000p,keyed-delivery \
   --only=keyed-{1000p,delivery}=millrace-kafka,kafka
+suite small-heaps 8 '--seconds 7 --warm-up 2 --first-warm-up 120' "$brief" \
+  --systems millrace-kafka,kafka --scenarios keyed-100p --server-heap 256m
 suite workloads 15 '--seconds 5 --warm-up 2 --first-warm-up 120' "$brief --megabytes 100" \
   --systems millrace-kafka,kafka --scenarios transactions
 suite queues 20 '--seconds 5 --warm-up 2 --first-warm-up 120' "$brief --megabytes 100" \

@@ -145,6 +145,12 @@ public final class BenchMain implements Callable<Integer> {
             description = "Extra JVM options for the brokers of millrace-baseline, separated by spaces.")
     private String baselineJavaOptions = "";
 
+    @Option(
+            names = "--server-heap",
+            paramLabel = "SIZE",
+            description = "The heap of the brokers of Millrace and Kafka, for example 256m. Default: 1g.")
+    private String serverHeap = "1g";
+
     @Option(names = "--base-port", paramLabel = "N", description = "The servers use ports N to N+139. Default: 9692.")
     private int basePort = 9_692;
 
@@ -268,12 +274,14 @@ public final class BenchMain implements Callable<Integer> {
     private ServerCluster createCluster(ClusterKind kind) {
         Path own = created(directoryOf(kind));
         int port = basePort + servers.size() * ServerCluster.PORTS;
+        String heap = "-Xmx" + serverHeap;
         return switch (kind) {
-            case MILLRACE -> new MillraceCluster(home, "", own, port, false);
-            case MILLRACE_SECURE -> new MillraceCluster(home, "", own, port, true);
+            case MILLRACE -> new MillraceCluster(home, heap, own, port, false);
+            case MILLRACE_SECURE -> new MillraceCluster(home, heap, own, port, true);
             case MILLRACE_BASELINE ->
-                new MillraceCluster(Objects.requireNonNullElse(baseline, home), baselineJavaOptions, own, port, false);
-            case KAFKA, KAFKA_FLUSHED -> new KafkaCluster(kafkaVersion, home, own, port);
+                new MillraceCluster(
+                        Objects.requireNonNullElse(baseline, home), heap + " " + baselineJavaOptions, own, port, false);
+            case KAFKA, KAFKA_FLUSHED -> new KafkaCluster(kafkaVersion, home, own, port).withJavaOption(heap);
             case NATS -> new NatsCluster(own, port);
         };
     }

@@ -26,12 +26,17 @@ public final class KafkaCluster implements ServerCluster {
 
     /**
      * Settings for a cluster that takes turns with others. A pause must not move leaders, deletions must not wait for
-     * a later measurement, and share consumers should get their assignments soon.
+     * a later measurement, and share consumers should get their assignments soon. No topic is compacted, so the
+     * cleaner's buffer of 128 MiB would only take half of a small heap.
      */
     private static final List<String> OVERRIDES = List.of(
-            "broker.session.timeout.ms=3600000", "controller.quorum.fetch.timeout.ms=3600000",
-            "log.initial.task.delay.ms=0", "log.segment.delete.delay.ms=100",
-            "group.share.min.heartbeat.interval.ms=1000", "group.share.heartbeat.interval.ms=1000");
+            "broker.session.timeout.ms=3600000",
+            "controller.quorum.fetch.timeout.ms=3600000",
+            "log.initial.task.delay.ms=0",
+            "log.segment.delete.delay.ms=100",
+            "group.share.min.heartbeat.interval.ms=1000",
+            "group.share.heartbeat.interval.ms=1000",
+            "log.cleaner.dedupe.buffer.size=4194304");
 
     private final String version;
     private final Path home;
@@ -40,6 +45,7 @@ public final class KafkaCluster implements ServerCluster {
     private final Path directory;
     private final int basePort;
     private final ProcessGroup processes = new ProcessGroup();
+    private final List<String> javaOptions = new ArrayList<>();
 
     /**
      * Creates the cluster without starting it.
@@ -54,6 +60,12 @@ public final class KafkaCluster implements ServerCluster {
         this.classArchive = home.resolve("tests/benchmarks/target/kafka-" + version + ".jsa");
         this.directory = directory;
         this.basePort = basePort;
+    }
+
+    /** Adds a JVM option that overrides the common ones, and returns this cluster. */
+    public KafkaCluster withJavaOption(String option) {
+        javaOptions.add(option);
+        return this;
     }
 
     /** Downloads the server with Maven on first use, and records its class archive. */
@@ -146,6 +158,7 @@ public final class KafkaCluster implements ServerCluster {
 
     private ProcessBuilder java(String main, List<String> arguments) {
         List<String> command = JavaCommand.of("-Dorg.apache.logging.log4j.level=WARN");
+        command.addAll(javaOptions);
         if (Files.exists(classArchive)) {
             command.add("-XX:SharedArchiveFile=" + classArchive);
         }
