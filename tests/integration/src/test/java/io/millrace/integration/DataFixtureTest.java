@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.common.io.MoreFiles;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.RecoveryPlan;
+import io.millrace.client.admin.TopicChange;
 import io.millrace.client.admin.TransactionDescription;
 import io.millrace.client.admin.recovery.StandbyAdmin.SealTarget;
 import io.millrace.client.consumer.Consumer;
@@ -24,6 +25,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.QuotaEntity;
 import io.millrace.protocol.standby.ClusterRole;
@@ -79,6 +81,9 @@ class DataFixtureTest {
 
     private static final QuotaEntity IMPORTER = new QuotaEntity("", "importer");
     private static final Quota HALF_A_THREAD = requestPercentage(50);
+    private static final Principal OWNER = Principal.user("shop");
+    private static final QuotaEntity OWNER_ENTITY = new QuotaEntity(OWNER.toString(), "");
+    private static final Quota ONE_GIB = Quota.NONE.withStorageBytes(OptionalLong.of(1L << 30));
 
     private static final Map<String, String> KEEP_FOREVER = Map.of("retention.ms", "unlimited");
     private static final ClusterRole.Peer PEER = new ClusterRole.Peer("other", "other.example:9092");
@@ -120,6 +125,7 @@ class DataFixtureTest {
             checkQuotas(client, name);
             if (client.admin().describeFeatures().level() >= 5) {
                 assertThat(read(client, "recovered", RECOVERED_OFFSET + 1)).containsExactly(RECOVERED_OFFSET + ":kept");
+                assertThat(client.admin().describeTopic("orders").owner()).hasValue(OWNER);
             }
         }
     }
@@ -176,6 +182,9 @@ class DataFixtureTest {
             expected.put(
                     new QuotaEntity("User:alice", ""),
                     new Quota(OptionalLong.empty(), OptionalLong.empty(), OptionalInt.of(5)));
+        }
+        if (client.admin().describeFeatures().level() >= 5) {
+            expected.put(OWNER_ENTITY, ONE_GIB);
         }
         assertThat(client.security().listAllQuotas()).isEqualTo(expected);
     }
@@ -249,6 +258,8 @@ class DataFixtureTest {
                 client.admin().createTopic(topic, 1, 1);
             }
             client.security().alterQuota(IMPORTER, HALF_A_THREAD);
+            client.security().alterQuota(OWNER_ENTITY, ONE_GIB);
+            client.admin().alterTopic(TopicChange.ofOwner("orders", OWNER), Duration.ZERO);
             failBackAndPromote(client);
             loseAndRecoverPartition(cluster, client);
             for (int i = 0; i < 20; i++) { // grows the metadata log until a snapshot holds the changes above
