@@ -2,5 +2,5 @@ apiVersion: v2
 name: millrace
 description: A cluster of Millrace brokers
 type: application
-version: 2.2.0
-appVersion: "2.2.0"
+version: 3.0.0
+appVersion: "3.0.0"

@@ -12,7 +12,7 @@
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <millrace.version>2.2.0</millrace.version>
+    <millrace.version>3.0.0</millrace.version>
     <akka.version>2.8.5</akka.version>
   </properties>
 

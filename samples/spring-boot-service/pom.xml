@@ -16,7 +16,7 @@
   <version>1-SNAPSHOT</version>
 
   <properties>
-    <millrace.version>2.2.0</millrace.version>
+    <millrace.version>3.0.0</millrace.version>
   </properties>
 
   <dependencies>

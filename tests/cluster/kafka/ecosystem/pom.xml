@@ -10,7 +10,7 @@
 
   <groupId>io.millrace</groupId>
   <artifactId>millrace-kafka-ecosystem</artifactId>
-  <version>2.2.0</version>
+  <version>3.0.0</version>
   <packaging>pom</packaging>
 
   <profiles>
