@@ -1,4 +1,4 @@
-# Sourced by bin/millrace: creates the class data sharing archives of the broker and the CLI, which halve their start
+# Sourced by bin/millrace: creates the class data sharing archives of the broker and the CLI, which shorten their start
 # times. The JVM builds each from a list of classes, which .ci/class-lists records.
 # shellcheck shell=bash disable=SC2154 # bin/millrace sets the variables that are not defined here.
 

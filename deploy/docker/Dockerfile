@@ -1,7 +1,7 @@
 # An image with the broker and the CLI. See ../README.md for its use. In the root of a checkout:
 #
 #   mvn -B -DskipTests clean package
-#   docker build -f deploy/docker/Dockerfile -t millrace:2.2.0 .
+#   docker build -f deploy/docker/Dockerfile -t millrace:3.0.0 .
 
 # The base image needs Java 17 or later, glibc, bash and useradd.
 ARG BASE_IMAGE=docker.io/library/eclipse-temurin:17-jre
@@ -22,7 +22,7 @@ COPY --from=unpack /opt/millrace /opt/millrace
 USER 10001
 ENV PATH=/opt/millrace/bin:$PATH \
     XDG_CACHE_HOME=/var/cache
-# The class archives halve the start time of a broker. The image may run under another user id.
+# The class archives shorten the start of a broker. The image may run under another user id.
 RUN millrace class-archives && chmod -R a+rX /var/cache/millrace
 VOLUME /data
 ENV MILLRACE_DATA_DIR=/data \

@@ -616,9 +616,10 @@ public final class MillraceClient implements AutoCloseable {
         }
 
         /**
-         * Makes calls, {@code poll} and {@code forEach} give up if no broker has ever responded within this time. A
-         * queue consumer then also gives up if its first attempt to join fails. This suits tools, which should report a
-         * wrong address. By default, a call waits for the {@link #timeout}, and a consumer waits until it is closed.
+         * Sets how long to wait for the first response from any broker. After that time, calls, {@code poll} and
+         * {@code forEach} fail. With this setting, a queue consumer does not retry its first attempt to join. This
+         * suits tools, which should report a wrong address. By default, a call waits for the {@link #timeout}, and a
+         * consumer waits until it is closed.
          *
          * @param newFirstContactTimeout the time limit for a call until the first response of any broker
          * @return this builder
@@ -695,8 +696,8 @@ public final class MillraceClient implements AutoCloseable {
         }
 
         /**
-         * Makes this the client of a standby's copier, which may change a read-only cluster. It needs a super user.
-         * Once the role has changed again, all its gRPC calls fail with {@link ErrorCode#ROLE_CHANGED}.
+         * Lets a super user write to a read-only standby while the cluster's role has this version. Only a standby's
+         * copier needs this. After the next change of the role, all gRPC calls fail with {@link ErrorCode#ROLE_CHANGED}.
          *
          * @param version the version of the role that the copier has made, or 0 for an ordinary client
          * @return this builder

@@ -77,7 +77,8 @@ public final class Fixtures {
             return List.of(
                     new Returns("sendBatch", writes("orders", "milk")),
                     new Returns("withLinger", writes("orders", "coffee")),
-                    new Returns("withBytesMax", prints("tea")));
+                    new Returns("withBytesMax", prints("tea")),
+                    new Loops("withPrefetch", prints("tea")));
         }
     }
 

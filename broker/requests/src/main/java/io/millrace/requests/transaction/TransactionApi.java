@@ -407,7 +407,8 @@ public final class TransactionApi {
      * {@code TRANSACTION_ABORTED} if no coordinator has such a transaction open. Also fails with {@code UNKNOWN_TOPIC},
      * {@code UNKNOWN_PARTITION}, {@code POLICY_VIOLATION} below feature level 5, or if any coordinator is unavailable.
      *
-     * @param markers must be exactly one abort marker, because each one needs a list of all transactional ids
+     * @param markers must be exactly one abort marker. Finding its producer scans all transactional ids, so more would
+     *     be too expensive
      */
     public CompletionStage<?> abortByMarker(List<Marker> markers, RequestContext context) {
         access.require(context, Operation.ALTER, Resource.CLUSTER);

@@ -36,7 +36,7 @@ async function request(path, body, headers) {
 /** Gets the resource at these path segments. */
 export const get = (...segments) => request(segments.map(encodeURIComponent).join('/'));
 
-/** Performs an action that changes nothing. */
+/** Performs an action without reloading the visible data. */
 export const query = (action, body) => request(`actions/${action}`, body);
 
 /** Reloads the visible data. */

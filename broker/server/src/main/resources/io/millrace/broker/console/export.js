@@ -52,7 +52,7 @@ function download(file) {
 }
 
 /** Exports the messages that are shown, or those of the whole query. The preview says if the file is incomplete. */
-export function Export({ selection, shown }) {
+export function Export({ selection, shown, shownWarnings }) {
   const job = useRef({});
   async function preview({ scope, format }) {
     const reader = scope === 'all' ? new Reader(selection) : null;
@@ -62,7 +62,7 @@ export function Export({ selection, shown }) {
     const reason = reader?.hasMore && (reader.stoppedBy ?? `the limit of ${plural(LIMITS.records, 'message')}`);
     return html`
       <p>${current.file.name} has ${plural(records.length, 'message')} in ${bytes(current.file.size)}.</p>
-      <${Warnings} of=${reader?.warnings} />
+      <${Warnings} of=${reader ? reader.warnings : shownWarnings} />
       ${reason && html`
         <p class="notice warning">The export stopped early at ${reason}. Use millrace consume for more.</p>`}`;
   }

@@ -6,7 +6,7 @@ const PAGE_RECORDS = 50;
 /** The limits of one page, so that a search with few matches does not scan a whole topic unasked. */
 const PAGE_LIMITS = { records: PAGE_RECORDS, offsets: 100_000, bytes: 32 * 1024 * 1024, millis: 20_000 };
 const SPAN_MAX = 2000;
-/** A step backwards is shortened to about this many responses. A response has 256 KiB or one record. */
+/** Reading backwards, a step covers the offsets that fit in about this many responses of 256 KiB or one record. */
 const STEP_RESPONSES = 4;
 const TAIL_BACKLOG_MAX = 400;
 

@@ -216,7 +216,8 @@ function ActionForm({ label, title, danger, run, preview, children }) {
       toast(typeof result === 'string' ? result : `Done: ${title}`);
       form.current?.closest('dialog').close();
     } catch (error) {
-      setState({ error });
+      if (form.current) setState({ error });
+      else if (!needsPreview) toast(`Failed: ${title}. ${error.message}`); // The user has closed the dialog meanwhile.
     }
   }
   return html`

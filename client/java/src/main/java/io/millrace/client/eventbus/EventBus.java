@@ -566,9 +566,10 @@ public final class EventBus implements AutoCloseable {
 
         /**
          * Sets the CloudEvents type of a class, for publishing and subscribing. By default, the type is the class's
-         * simple name, and events also carry its enclosing classes, which must match. A name that is set here replaces
-         * both: {@code Cancelled} receives {@code Order.Cancelled} and {@code Coupon.Cancelled}, whereas
-         * {@code Order.Cancelled} receives only the first.
+         * simple name, and events also carry its enclosing classes, which must match. With a name that is set here,
+         * only that name counts. For example, a subscriber with the name {@code Cancelled} receives the events of the
+         * classes {@code Order.Cancelled} and {@code Coupon.Cancelled}. With the name {@code Order.Cancelled}, it
+         * receives only those of the first class.
          *
          * @param type a concrete class
          * @param name for example {@code com.example.order.paid}
@@ -591,7 +592,8 @@ public final class EventBus implements AutoCloseable {
         }
 
         /**
-         * Sets the workers, prefetch and timeouts of each topic. The default is {@link EventBus#DEFAULT_QUEUE_SETTINGS}.
+         * Sets the workers, prefetch and timeouts of each topic. The default is {@link EventBus#DEFAULT_QUEUE_SETTINGS},
+         * with 8 workers and a prefetch of 256.
          *
          * @param settings the settings
          * @return this builder

@@ -7,9 +7,10 @@ import java.time.Duration;
  * The settings of one {@link QueueConsumer}. Ordering, leases and retries are settings of the group. Immutable.
  *
  * @param workers the number of handler threads; at least 1. Default: 1
- * @param prefetch how many messages to request beyond the demand; at least 0. Prefetching increases throughput, but
- *     withholds messages from other members. A message with a higher priority does not overtake them. The queue
- *     consumers of a client share 16 MiB equally, plus one message each. After another consumer opens, the earlier ones can exceed their share until they have processed their prefetched messages. Default: 0
+ * @param prefetch how many messages to fetch before the application asks for them; at least 0. Prefetching increases
+ *     throughput, but withholds messages from other members. An urgent message cannot overtake prefetched messages. The
+ *     queue consumers of a client share 16 MiB equally, plus one message each. After another consumer opens, the earlier
+ *     ones can exceed their share until they have processed their prefetched messages. Default: 0
  * @param inFlightMax the maximum number of leased messages; at least 1. A message counts until the broker confirms that
  *     it is settled. Default: 1,000
  * @param processingTimeout how long the application may hold a message; positive. The consumer renews the lease for
@@ -27,7 +28,7 @@ public record QueueSettings(
      * Creates validated settings.
      *
      * @param workers the number of handler threads
-     * @param prefetch how many messages to request beyond the demand
+     * @param prefetch how many messages to fetch before the application asks for them
      * @param inFlightMax the maximum number of leased messages
      * @param processingTimeout how long the application may hold a message
      * @param shutdownTimeout how long closing may take
@@ -56,7 +57,7 @@ public record QueueSettings(
     /**
      * Returns a copy with a different value of {@link #prefetch}.
      *
-     * @param newPrefetch how many messages to request beyond the demand
+     * @param newPrefetch how many messages to fetch before the application asks for them
      * @return the modified copy
      */
     public QueueSettings withPrefetch(int newPrefetch) {

@@ -110,7 +110,7 @@ function Results(selection) {
           ${!isLive && (selection.filter || selection.text) && ` · ${plural(reader.scanned, 'offset')} searched`}
           ${reader.skipped > 0 && ` · ${plural(reader.skipped, 'offset')} skipped to keep up`}
         </span>
-        <${Export} selection=${selection} shown=${records} />
+        <${Export} selection=${selection} shown=${records} shownWarnings=${reader.warnings} />
         ${isLive ? html`<button onClick=${() => setPaused(!paused)}>${paused ? 'Resume' : 'Pause'}</button>` : html`
           <button disabled=${busy || !reader.hasMore} onClick=${read}>${more}</button>`}
       </div>

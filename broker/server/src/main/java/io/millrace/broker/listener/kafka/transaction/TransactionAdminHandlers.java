@@ -45,7 +45,7 @@ import java.util.function.Predicate;
 /** The handlers of DescribeProducers, DescribeTransactions, ListTransactions and WriteTxnMarkers (KIP-664). */
 final class TransactionAdminHandlers {
     private static final int ABSENT = -1;
-    /** Kafka fences a deposed coordinator with this epoch. Transaction numbers do that here, so it never changes. */
+    /** Kafka uses this epoch to fence a former coordinator. Millrace uses transaction numbers, and always reports 0. */
     private static final int COORDINATOR_EPOCH = 0;
 
     private static final Map<TransactionState, String> STATE_NAMES = Map.of(
