@@ -830,6 +830,7 @@
             <akka.test.single-expect-default>30 s</akka.test.single-expect-default>
             <akka.actor.testkit.typed.single-expect-default>30 s</akka.actor.testkit.typed.single-expect-default>
             <akka.actor.testkit.typed.default-timeout>30 s</akka.actor.testkit.typed.default-timeout>
+            <akka.actor.testkit.typed.filter-leeway>30 s</akka.actor.testkit.typed.filter-leeway>
           </systemPropertyVariables>
           <forkCount>${test.forks}</forkCount>
           <trimStackTrace>false</trimStackTrace>

@@ -568,7 +568,7 @@ test('another broker shows its disk and its settings, but no secret', async () =
   await see('broker-3', region('Data directory'));
   await see(/^[\d.]+ KiB$/, row(TOPIC).filter({ hasNotText: '.dlq' }));
   await follow('Settings');
-  await page.getByRole('searchbox').fill('millrace.broker-id');
+  await page.getByRole('searchbox', { name: 'Search settings' }).fill('millrace.broker-id');
   await see(/^3$/, row('millrace.broker-id'));
   await page.getByRole('searchbox').fill('initial-users');
   await see('(not shown)', row('initial-users'));

@@ -61,10 +61,11 @@ class QuickstartBootstrapTest {
         for (String directory : List.of("bin/lib", "jdk/bin", "target")) {
             Files.createDirectories(home.resolve(directory));
         }
-        for (String script : List.of(
-                "bin/millrace", "bin/lib/archives.sh", "bin/lib/build.sh", "bin/lib/jvm.sh", "bin/lib/quickstart.sh")) {
+        for (String script : List.of("bin/millrace", "bin/lib/build.sh", "bin/lib/jvm.sh", "bin/lib/quickstart.sh")) {
             Files.copy(checkout.resolve(script), home.resolve(script), StandardCopyOption.COPY_ATTRIBUTES);
         }
+        // The quickstart runs this in the background, where it could outlive the temporary directory.
+        Files.writeString(home.resolve("bin/lib/archives.sh"), "class_archives() { :; }\n");
         for (String empty : List.of("README.md", "target/broker.jsa", "target/cli.jsa")) {
             Files.createFile(home.resolve(empty));
         }
