@@ -880,6 +880,55 @@
       </dependencies>
     </profile>
     <profile>
+      <!--
+        The Eclipse compiler translates the 600,000 lines that protoc generates three times as fast as javac. A JDK that is
+        newer than this compiler uses javac.
+      -->
+      <id>generated-code</id>
+      <activation>
+        <jdk>[17,26)</jdk>
+        <file>
+          <exists>${basedir}/src/main/proto</exists>
+        </file>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>default-compile</id>
+                <configuration>
+                  <compilerId>eclipse</compilerId>
+                  <showWarnings>false</showWarnings>
+                  <proc>none</proc>
+                  <!-- Without the options that the lint profile adds for javac. -->
+                  <compilerArgs combine.self="override">
+                    <arg>-parameters</arg>
+                  </compilerArgs>
+                  <annotationProcessorPaths combine.self="override"/>
+                </configuration>
+              </execution>
+            </executions>
+            <dependencies>
+              <!-- Maven 3.8 cannot load later versions. -->
+              <dependency>
+                <groupId>org.codehaus.plexus</groupId>
+                <artifactId>plexus-compiler-eclipse</artifactId>
+                <version>2.13.0</version>
+              </dependency>
+              <dependency>
+                <groupId>org.eclipse.jdt</groupId>
+                <artifactId>ecj</artifactId>
+                <version>3.46.0</version>
+              </dependency>
+            </dependencies>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
       <!-- The modules that the fast tests do not need. -DskipTests also builds them. -->
       <id>all-modules</id>
       <activation>

@@ -58,7 +58,7 @@ maven_package() {
   for jar in "$MILLRACE_HOME"/{*,*/*}/target/{,lib/}millrace-*.jar; do
     if [ -f "$jar" ]; then cp -p "$jar" "$jar.copy" && mv "$jar.copy" "$jar"; fi
   done
-  if ! build_with_maven "$@" -pl "$modules" -am package 2>&1 |
+  if ! (cd "$MILLRACE_HOME" && mvn -B -Dstyle.color=never -Pall-modules "$@" -pl "$modules" -am package 2>&1) |
     tee "$log" | print_build_progress >&2; then
     grep -m 30 'ERROR' "$log" >&2 || tail -n 30 "$log" >&2
     echo "millrace: the build failed; the full output is in $log" >&2
@@ -66,14 +66,6 @@ maven_package() {
   fi
   mv "$stamp.started" "$stamp"
 }
-
-# .mvn/jvm.config turns the optimizing compiler off, because tests need every core. A build without tests mostly compiles
-# one module after the other, so that compiler has a core to itself, and saves a tenth of the time.
-build_with_maven() (
-  cd "$MILLRACE_HOME" || exit
-  . bin/lib/jvm.sh
-  MAVEN_OPTS="-XX:TieredStopAtLevel=4 ${COMPILER_FLAGS[*]} ${MAVEN_OPTS:-}" mvn -B -Dstyle.color=never -Pall-modules "$@"
-)
 
 print_build_progress() {
   local line downloads=0 started=$SECONDS module='Building Millrace ([A-Za-z ]+) [0-9].*(\[[0-9/]+\])'
