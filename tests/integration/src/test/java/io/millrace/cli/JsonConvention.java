@@ -14,7 +14,7 @@ import java.util.Set;
  */
 final class JsonConvention {
     /** Fields whose content is defined by the user or by settings. */
-    private static final Set<String> OPAQUE = Set.of("overrides", "value");
+    private static final Set<String> OPAQUE = Set.of("overrides", "value", "defaultValue");
 
     private final List<String> violations = new ArrayList<>();
     private final Map<String, JsonNodeType> idTypes = new HashMap<>();
