@@ -12,13 +12,21 @@ import java.util.Map;
  *
  * <p>A failure of the object store covers the offsets of a partition that are not on the local disk. Any other failure
  * covers the whole partition. There is at most one failure for each partition, and it is not stored.
+ *
+ * <p>A failure of the object store applies for 30 s. Any other failure may have a brief cause, such as an election. It
+ * therefore applies only for as long as the partition's reads have been failing, from 1 s to 30 s.
  */
 final class ReadFailures {
-    private static final long AVOID_MILLIS = 30_000;
+    private static final long AVOID_MILLIS_MIN = 1_000;
+    private static final long AVOID_MILLIS_MAX = 30_000;
 
-    private record Failure(long endOffset, long untilMillis) {}
+    /** @param sinceMillis the time of the first in a series of failures */
+    private record Failure(long endOffset, long sinceMillis, long untilMillis) {}
 
     private final Map<PartitionKey, Failure> byPartition = new HashMap<>();
+
+    /** The latest failures, until 30 s after they have ended. A further failure in that time continues the series. */
+    private final Map<PartitionKey, Failure> recent = new HashMap<>();
 
     /**
      * Records a failed read of some ranges of a partition.
@@ -33,11 +41,19 @@ final class ReadFailures {
             endOffset =
                     known == null || unread.stream().allMatch(this::isReadable) ? Long.MAX_VALUE : known.endOffset();
         }
-        byPartition.put(partition, new Failure(endOffset, nowMillis + AVOID_MILLIS));
+        Failure previous = recent.get(partition);
+        long sinceMillis = previous == null ? nowMillis : previous.sinceMillis();
+        long avoidMillis = endOffset == Long.MAX_VALUE
+                ? Math.min(Math.max(nowMillis - sinceMillis, AVOID_MILLIS_MIN), AVOID_MILLIS_MAX)
+                : AVOID_MILLIS_MAX;
+        Failure failure = new Failure(endOffset, sinceMillis, nowMillis + avoidMillis);
+        byPartition.put(partition, failure);
+        recent.put(partition, failure);
     }
 
     void expire(long nowMillis) {
         byPartition.values().removeIf(failure -> failure.untilMillis() <= nowMillis);
+        recent.values().removeIf(failure -> failure.untilMillis() + AVOID_MILLIS_MAX <= nowMillis);
     }
 
     boolean isEmpty() {

@@ -430,6 +430,26 @@ class FairDeliveryTest {
         assertThat(drain()).as("the store is back").hasSize(1_000);
     }
 
+    /** A read can time out because a leader is elected, or because a passive replica starts slowly. */
+    @Test
+    void partitionIsAvoidedOnlyForAsLongAsItsReadsHaveBeenFailing() {
+        produce(0, 100, i -> new Job(9, "urgent", 0));
+        produce(1, 1_000, i -> new Job(0, "bulk", 0));
+        join();
+
+        failNextRead(0);
+        assertThat(consume(1, 1)).extracting(Job::tenant).containsExactly("bulk");
+        now += 1_000;
+        assertThat(consume(2, 1)).extracting(Job::tenant).contains("urgent");
+
+        now += 4_000;
+        failNextRead(0);
+        now += 4_999;
+        assertThat(consume(2, 1)).extracting(Job::tenant).containsOnly("bulk");
+        now += 1;
+        assertThat(consume(2, 1)).extracting(Job::tenant).contains("urgent");
+    }
+
     private void failNextRead(long localStartOffset) {
         MessageLocation at = acquire(1).get(0).location();
         var failure = ShareCommands.leaseAction(at.partition(), List.of(at.offset()), Action.UNREADABLE);
