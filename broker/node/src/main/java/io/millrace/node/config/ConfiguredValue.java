@@ -20,11 +20,15 @@ public record ConfiguredValue(String key, Object value, Origin origin, Optional<
     /** The text in place of a secret value. */
     public static final String HIDDEN = "(not shown)";
 
-    /** Matches keys whose values are hidden: Millrace's initial users, and the secrets of libraries. */
-    private static final Pattern SECRET = Pattern.compile(
-            ".*(initial-users|password|passwd|secret|passphrase|credential|(api|access|private)-?key|token).*");
+    private static final String SECRET_NAMES =
+            "(initial-users|password|passwd|secret|passphrase|credential|(api|access|private)[-_]?key|token)";
 
-    private static final Pattern URL_WITH_USER = Pattern.compile("://[^/@:]*:[^/@]*@");
+    /** Matches keys whose values are hidden: Millrace's initial users, and the secrets of libraries. */
+    private static final Pattern SECRET = Pattern.compile(".*" + SECRET_NAMES + ".*");
+
+    /** Matches URLs that have a user, which can be a token, or a query parameter with the name of a secret. */
+    private static final Pattern URL_WITH_SECRET =
+            Pattern.compile("://[^/@]*@|[?&][^?&=]*" + SECRET_NAMES + "[^?&=]*=", Pattern.CASE_INSENSITIVE);
 
     /** The sources of a value, in order of increasing precedence. */
     public enum Origin {
@@ -96,7 +100,7 @@ public record ConfiguredValue(String key, Object value, Origin origin, Optional<
         } else if (value instanceof List<?> list) {
             return list.stream().anyMatch(element -> isSecret(key, element));
         }
-        return value instanceof String text && URL_WITH_USER.matcher(text).find();
+        return value instanceof String text && URL_WITH_SECRET.matcher(text).find();
     }
 
     /**
