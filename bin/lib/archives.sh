@@ -8,22 +8,24 @@ Usage: millrace class-archives
 
 Creates the class data sharing archives with which the broker and the CLI start faster, unless they are up to date.
 That takes up to a minute. Run it after you install or upgrade Millrace or Java, as the user that runs the broker.
-The quickstart, the systemd unit and the image run it themselves.
+The quickstart, the systemd unit and the image run it themselves. It also replaces a damaged archive, which can crash
+the JVM at its start.
 
 The archives take about 250 MB, in $ARCHIVE_DIR.
 In a distribution, \$XDG_CACHE_HOME selects that directory.
 EOF
 }
 
-# Whether this JVM accepts an archive. It refuses one of another Java release, or with other jars.
+# Whether this JVM accepts an archive. It refuses one of another Java release, with other jars, or with a wrong checksum.
 # Usage: archive_is_current ARCHIVE JAR LIB
 archive_is_current() {
-  [ "$1" -nt "$2" ] && archive_java -Xshare:on "-XX:SharedArchiveFile=$1" -cp "$2:$3/*" -version >/dev/null 2>&1
+  [ "$1" -nt "$2" ] && archive_java -Xshare:on -XX:+VerifySharedSpaces "-XX:SharedArchiveFile=$1" \
+    -cp "$(class_path "$2" "$3")" -version >/dev/null 2>&1
 }
 
 # Runs a JVM without the user's options, which could load an agent or open a port.
 archive_java() {
-  JAVA_TOOL_OPTIONS='' JDK_JAVA_OPTIONS='' "$JAVA" "${COMMON_FLAGS[@]}" -XX:+UseG1GC -Xmx512m "$@"
+  env -u JAVA_TOOL_OPTIONS -u JDK_JAVA_OPTIONS -u _JAVA_OPTIONS "$JAVA" "${COMMON_FLAGS[@]}" -XX:+UseG1GC -Xmx512m "$@"
 }
 
 # Writes to a temporary file first, because a truncated archive would crash every later start.
@@ -35,10 +37,15 @@ create_archive() {
     echo "millrace: $ARCHIVE_DIR is not writable, so the $name will start more slowly" >&2
     return 1
   fi
+  # Concurrent commands take turns, so that only the first does the work. Without 'flock', each does it.
+  if command -v flock >/dev/null; then
+    exec 9>"$ARCHIVE_DIR/$name.lock" && flock 9
+    ! archive_is_current "$2" "$3" "$4" || return 0
+  fi
   echo "creating the class archive of the $name, which shortens its starts" >&2
   rm -f "$ARCHIVE_DIR"/*"$name.jsa"* # also those of earlier builds and of interrupted attempts
   if output="$(archive_java -Xshare:dump "-XX:SharedClassListFile=$MILLRACE_HOME/bin/lib/$name.classlist" \
-    "-XX:SharedArchiveFile=$new" "${ARCHIVE_LOG[@]}" -cp "$3:$4/*" 2>&1)" &&
+    "-XX:SharedArchiveFile=$new" "${ARCHIVE_LOG[@]}" -cp "$(class_path "$3" "$4")" 2>&1)" &&
     chmod a+r "$new" && sync "$new" && mv -f "$new" "$archive"; then
     return 0
   fi
