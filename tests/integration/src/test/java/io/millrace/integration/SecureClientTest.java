@@ -41,6 +41,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Date;
 import java.util.List;
@@ -54,7 +55,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Supplier;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
@@ -183,36 +184,21 @@ class SecureClientTest {
     }
 
     @Test
-    void producerAndGroupConsumerRunThroughTokenExpiry() {
-        createTopicWithAllRights();
+    void producerAndGroupConsumerRunThroughTokenExpiry() throws IOException {
         Set<String> threads = ConcurrentHashMap.newKeySet();
+        AtomicReference<String> token = new AtomicReference<>();
         Credentials tokens = Credentials.token(() -> {
             threads.add(Thread.currentThread().getName());
-            return token(Instant.now().plusSeconds(3));
+            return token.get();
         });
-        try (MillraceClient client = builder().credentials(tokens).build()) {
-            assertNothingIsLostOrDuplicated(client, () -> Instant.now().plusMillis(3200));
-        }
+        assertRunsThroughExpiry(builder().credentials(tokens), expiry -> token.set(token(expiry)));
         assertThat(threads).isNotEmpty().allMatch(thread -> thread.matches("millrace-client-\\d+"));
     }
 
     @Test
     void producerAndGroupConsumerRunThroughCertificateExpiry() throws IOException {
-        createTopicWithAllRights();
-        admin.admin().createTopic(name + "-first", 1, 1);
-        grant(Operation.ALL, Resource.topic(name + "-first"));
         TlsSettings tls = cluster.issueCertificate(name);
-        Instant expiry = Instant.now().plusSeconds(4);
-        issue(tls, expiry);
-        try (MillraceClient client = builder().tls(tls).build()) {
-            // Open both streams first, so that the test does not depend on the time that a join takes.
-            try (Producer producer = client.newProducer()) {
-                producer.sendSync(record(name + "-first", 0));
-            }
-            client.reader(name + "-first", 0).fetch(0).join();
-            issue(tls, expiry.plusSeconds(600));
-            assertNothingIsLostOrDuplicated(client, () -> expiry);
-        }
+        assertRunsThroughExpiry(builder().tls(tls), expiry -> issue(tls, expiry));
     }
 
     @Test
@@ -242,34 +228,68 @@ class SecureClientTest {
         }
     }
 
-    /** Once the streams are open, {@code expiry} returns the time by which their credentials will have expired. */
-    private void assertNothingIsLostOrDuplicated(MillraceClient client, Supplier<Instant> expiry) {
+    /** Replaces the credentials that the client will present next. */
+    private interface Issuer {
+        void issue(Instant expiry) throws IOException;
+    }
+
+    /** A slow machine can need longer to open the streams than the credentials last. It then gets more time. */
+    private void assertRunsThroughExpiry(MillraceClient.Builder builder, Issuer issuer) throws IOException {
+        for (int seconds = 4; ; seconds *= 2) {
+            String topic = name + "-" + seconds;
+            admin.admin().createTopic(topic, 1, 1);
+            grant(Operation.ALL, Resource.topic(topic));
+            grant(Operation.READ, Resource.group(topic));
+            Instant expiry = Instant.now().plusSeconds(seconds).truncatedTo(ChronoUnit.SECONDS);
+            issuer.issue(expiry);
+            try (MillraceClient client = builder.build();
+                    Producer producer = client.newProducer();
+                    Consumer consumer = client.newConsumer(EARLIEST.withGroup(GroupSettings.of(topic)))) {
+                boolean isOpen = openStreamsBefore(expiry, topic, producer, consumer);
+                issuer.issue(expiry.plusSeconds(600));
+                if (isOpen && Instant.now().isBefore(expiry)) {
+                    assertNothingIsLostOrDuplicated(expiry, topic, producer, consumer);
+                    return;
+                }
+            }
+        }
+    }
+
+    /** Sends and receives record 0. Returns false if that failed after the credentials had expired. */
+    private static boolean openStreamsBefore(Instant expiry, String topic, Producer producer, Consumer consumer) {
+        try {
+            consumer.subscribe(List.of(topic));
+            producer.sendSync(record(topic, 0));
+            assertThat(consumer.poll(Duration.ofMinutes(1))).hasSize(1);
+            return true;
+        } catch (MillraceException e) {
+            if (Instant.now().isBefore(expiry)) {
+                throw e;
+            }
+            return false;
+        }
+    }
+
+    private static void assertNothingIsLostOrDuplicated(
+            Instant expiry, String topic, Producer producer, Consumer consumer) {
         List<CompletableFuture<RecordMetadata>> sent = new ArrayList<>();
         List<Integer> received = new ArrayList<>();
-        try (Producer producer = client.newProducer();
-                Consumer consumer = client.newConsumer(EARLIEST.withGroup(GroupSettings.of(name)))) {
-            Runnable poll = () -> consumer.poll(POLL)
-                    .forEach(record -> received.add(
-                            Integer.valueOf(requireNonNull(record.value()).toUtf8())));
-            consumer.subscribe(List.of(name));
-            sent.add(producer.send(record(name, 0)));
-            while (received.isEmpty()) {
-                poll.run();
-            }
-            Instant end = expiry.get();
-            for (int roundsAfterExpiry = 0; roundsAfterExpiry < 3; ) {
-                roundsAfterExpiry += Instant.now().isAfter(end) ? 1 : 0;
-                sent.add(producer.send(record(name, sent.size())));
-                poll.run();
-            }
-            sent.forEach(CompletableFuture::join);
-            while (received.size() < sent.size()) {
-                poll.run();
-            }
-            consumer.commitSync();
+        Runnable poll = () -> consumer.poll(POLL)
+                .forEach(record -> received.add(
+                        Integer.valueOf(requireNonNull(record.value()).toUtf8())));
+        for (int roundsAfterExpiry = 0; roundsAfterExpiry < 3; ) {
+            roundsAfterExpiry += Instant.now().isAfter(expiry) ? 1 : 0;
+            sent.add(producer.send(record(topic, 1 + sent.size())));
+            poll.run();
         }
-        assertThat(received).isEqualTo(IntStream.range(0, sent.size()).boxed().toList());
-        assertThat(admin.reader(name, 0).offsets().join().latest()).isEqualTo(sent.size());
+        sent.forEach(CompletableFuture::join);
+        while (received.size() < sent.size()) {
+            poll.run();
+        }
+        consumer.commitSync();
+        assertThat(received)
+                .isEqualTo(IntStream.rangeClosed(1, sent.size()).boxed().toList());
+        assertThat(admin.reader(topic, 0).offsets().join().latest()).isEqualTo(1 + sent.size());
     }
 
     private void createTopicWithAllRights() {
