@@ -91,6 +91,7 @@ class ExtremeRecordsTest {
 
     @Test
     @Tag("full")
+    @Timeout(600)
     void recordIsRefusedOrPassesUnchangedThroughEveryCopy() {
         Stream.of("in", "routed", "delayed", "undecided")
                 .forEach(topic -> source.admin().createTopic(topic, 1, 1, ANY_TIME));

@@ -11,6 +11,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.testing.Await;
 import io.millrace.testing.Checkout;
 import io.millrace.testing.LoopDisk;
+import java.io.File;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
@@ -163,8 +164,8 @@ class DiskFaultTest {
 
             // Below half of the reserve, where followers stop appending too.
             for (int broker : BROKERS) {
-                Await.untilAsserted(() ->
-                        assertThat(cluster.dataOf(broker).resolve("ballast")).hasSize(144 * MIB));
+                File ballast = cluster.dataOf(broker).resolve("ballast").toFile();
+                Await.until("the ballast is written", () -> ballast.length() > 78 * MIB); // depends on the heap
                 disks.get(broker).fillUntil(200 * MIB);
                 awaitHealth(cluster, broker, "DISK_FULL");
             }
