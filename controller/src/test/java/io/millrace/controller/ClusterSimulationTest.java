@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
  * Simulates controllers, the metadata group and partitions on failing brokers.
  */
 class ClusterSimulationTest {
-    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(100, 5, 22, 66);
+    private static final List<Integer> SEEDS = Scale.CURRENT.seeds(100, 5, 22, 56, 66);
 
     @Test
     @Tag("seeds")

@@ -31,6 +31,8 @@ public final class ConfChangePlanner {
     private @Nullable NavigableSet<NodeId> targetLearners;
     /** The target voters. Empty means that the current voters are kept. */
     private NavigableSet<NodeId> target = new TreeSet<>();
+    /** The index of this leader's latest configuration entry, or 0 if it has appended none. */
+    private long membershipIndex;
 
     /**
      * Creates the planner.
@@ -113,6 +115,12 @@ public final class ConfChangePlanner {
                             }
 
                             @Override
+                            public boolean hasLatestMembership(NodeId node) {
+                                Progress progress = peers.get(node);
+                                return progress != null && progress.matchIndex() >= membershipIndex;
+                            }
+
+                            @Override
                             public boolean isStalled(NodeId node) {
                                 Progress progress = peers.get(node);
                                 // A learner can stop at the damage, while the next one may already have those entries.
@@ -121,6 +129,11 @@ public final class ConfChangePlanner {
                                         || !progress.wasActiveSince(nowMillis - settings.electionTimeoutMillisMax());
                             }
                         });
+    }
+
+    /** Records that the leader has appended a configuration entry at this index. */
+    void onMembershipChanged(long index) {
+        membershipIndex = index;
     }
 
     /** Sets the target voters, which are to become the only members. */

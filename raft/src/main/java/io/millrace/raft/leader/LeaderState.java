@@ -86,10 +86,14 @@ public final class LeaderState {
         return noOpIndex;
     }
 
-    /** Applies a new membership. Removed members keep receiving messages until {@link #dropRemovedPeers}. */
+    /**
+     * Applies the membership of the log's last entry. Removed members keep receiving messages until {@link
+     * #dropRemovedPeers}.
+     */
     public void changeMembership(Membership changed, long nowMillis) {
         membership = changed;
         reads.onMembershipChanged();
+        planner.onMembershipChanged(log.lastIndex());
         for (NodeId peer : others(changed)) {
             peers.computeIfAbsent(peer, p -> Progress.of(p, changed, log.lastIndex() + 1, nowMillis));
         }

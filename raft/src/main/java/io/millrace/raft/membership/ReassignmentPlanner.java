@@ -42,6 +42,9 @@ public final class ReassignmentPlanner {
         /** Returns whether the member has caught up with the log. */
         boolean hasCaughtUp(NodeId node);
 
+        /** Returns whether the member has acknowledged the leader's latest membership change. */
+        boolean hasLatestMembership(NodeId node);
+
         /** Returns whether the member has not responded recently, or may need entries that the leader cannot read. */
         boolean isStalled(NodeId node);
     }
@@ -152,10 +155,15 @@ public final class ReassignmentPlanner {
         return mustLeave && isLast && hasCandidate ? Optional.of(new TransferLeadership()) : Optional.empty();
     }
 
+    /**
+     * Returns whether the available voters are a majority after the change. A member that has failed still counts as
+     * caught up for an election timeout, so each must also have acknowledged the previous change.
+     */
     private boolean keepsQuorumAvailable(MembershipChange change) {
         NavigableSet<NodeId> voters = change.applyTo(current).voters();
         TreeSet<NodeId> available = new TreeSet<>(voters);
-        available.removeIf(node -> !isAvailable(node));
+        available.removeIf(
+                node -> !node.equals(leader) && !(peers.hasCaughtUp(node) && peers.hasLatestMembership(node)));
         return Quorum.isMajority(voters, available);
     }
 

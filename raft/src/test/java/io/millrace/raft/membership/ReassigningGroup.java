@@ -131,6 +131,11 @@ public final class ReassigningGroup {
             }
 
             @Override
+            public boolean hasLatestMembership(NodeId node) {
+                return reachable.contains(node);
+            }
+
+            @Override
             public boolean isStalled(NodeId node) {
                 return !reachable.contains(node);
             }

@@ -44,6 +44,18 @@ class ReassignmentPlannerTest {
                         "remove 1");
     }
 
+    /** Found by seed 56 of the cluster simulation, in which 4 lost its disk just before its promotion. */
+    @Test
+    void keepsVoterUntilItsReplacementHasAcknowledgedThePromotion() {
+        Reassignment reassignment = new Reassignment(5, voters(1, 2, 3, 4, 5), 1, 2, 4, 5);
+        reassignment.unavailable.add(node(1));
+        reassignment.withoutLatestMembership.add(node(4));
+        assertThat(reassignment.step()).isEmpty();
+
+        reassignment.withoutLatestMembership.clear();
+        assertThat(reassignment.step()).contains("remove 3");
+    }
+
     @Test
     void removesUnavailableVoterFirst() {
         Reassignment reassignment = new Reassignment(1, voters(1, 2, 3), 4, 5, 6);
@@ -135,6 +147,7 @@ class ReassignmentPlannerTest {
     private static final class Reassignment implements ReassignmentPlanner.Peers {
         final NavigableSet<NodeId> target = new TreeSet<>();
         final Set<NodeId> unavailable = new TreeSet<>();
+        final Set<NodeId> withoutLatestMembership = new TreeSet<>();
         Membership current;
         NodeId leader;
         int votersMin;
@@ -211,6 +224,11 @@ class ReassignmentPlannerTest {
         @Override
         public boolean hasCaughtUp(NodeId node) {
             return !unavailable.contains(node);
+        }
+
+        @Override
+        public boolean hasLatestMembership(NodeId node) {
+            return !withoutLatestMembership.contains(node);
         }
 
         @Override
