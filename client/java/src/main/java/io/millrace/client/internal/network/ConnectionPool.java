@@ -5,6 +5,7 @@ import io.grpc.CallOptions;
 import io.grpc.ConnectivityState;
 import io.grpc.ManagedChannel;
 import io.grpc.MethodDescriptor;
+import io.grpc.Status;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
 import io.millrace.client.common.ErrorCode;
@@ -130,7 +131,7 @@ public final class ConnectionPool implements AutoCloseable {
                 if (tracked) {
                     recordReachability(address, connection, !failure.errorCode().isConnectionError());
                 }
-                onSecurityFailure(connection, failure);
+                onFailure(connection, failure);
                 response.completeExceptionally(failure);
             }
 
@@ -168,7 +169,7 @@ public final class ConnectionPool implements AutoCloseable {
         var stream = new GrpcSessionStream<>(connection.channel, address, method, onResponse);
         Futures.onComplete(stream.ended(), done -> {}, failure -> {
             recordReachability(address, connection, !failure.errorCode().isConnectionError());
-            onSecurityFailure(connection, failure);
+            onFailure(connection, failure);
         });
         return stream.start(request, timeout, timers).thenApply(opened -> {
             recordReachability(address, connection, true);
@@ -220,19 +221,25 @@ public final class ConnectionPool implements AutoCloseable {
                     if (thrown == null) {
                         onResponse.accept(response);
                     } else {
-                        onSecurityFailure(connection, Futures.unwrap(thrown));
+                        onFailure(connection, Futures.unwrap(thrown));
                     }
                 });
     }
 
     /**
      * Makes the next gRPC call open a new connection, with the current certificate files, if the failure may be due to
-     * the old one. gRPC would also report a failed handshake again without repeating it. Calls in progress continue.
+     * the old one. Calls in progress continue.
+     *
+     * <p>After a failed connection attempt, gRPC fails each call with that error until it has connected. Before the
+     * first response, a retry must instead wait for its own attempt, because the caller may give up after it.
      */
-    private void onSecurityFailure(Connection connection, MillraceException failure) {
+    private void onFailure(Connection connection, MillraceException failure) {
         ErrorCode code = failure.errorCode();
         boolean sessionEnded = code == ErrorCode.SESSION_EXPIRED || code == ErrorCode.NOT_AUTHENTICATED;
-        if (code == ErrorCode.TLS_HANDSHAKE_FAILED || (sessionEnded && authenticatesByCertificate)) {
+        boolean isFirstContact = lastReachable == null
+                && code == ErrorCode.CONNECTION_FAILED
+                && Status.fromThrowable(failure).getCode() == Status.Code.UNAVAILABLE; // A timeout keeps the handshake.
+        if (code == ErrorCode.TLS_HANDSHAKE_FAILED || isFirstContact || (sessionEnded && authenticatesByCertificate)) {
             connection.channels().forEach(ManagedChannel::enterIdle);
         }
         // If no broker is reachable, the caller gets the error instead.

@@ -2,17 +2,23 @@ package io.millrace.client.internal.network;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.grpc.ConnectivityState;
 import io.grpc.ManagedChannel;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.client.internal.util.SystemTimers;
+import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.FetchRequest;
+import io.millrace.protocol.v1.GetMetadataRequest;
 import io.millrace.protocol.v1.ProduceRequest;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -20,13 +26,18 @@ import org.junit.jupiter.api.Timeout;
 class ConnectionPoolTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
+    /** What an HTTP/2 server sends first (RFC 9113, section 3.4). */
+    private static final byte[] EMPTY_SETTINGS_FRAME = {0, 0, 0, 4, 0, 0, 0, 0, 0};
+
+    private final List<ManagedChannel> channels = new CopyOnWriteArrayList<>();
+
     /** A write that waited for the broker's memory once delayed the client's fetches by 21 s. */
     @Test
     void writesDoNotShareASocketWithOtherCalls() throws IOException {
         try (ServerSocket port = new ServerSocket(0, 2, InetAddress.getLoopbackAddress());
                 SystemTimers timers = new SystemTimers(Runnable::run);
-                ConnectionPool pool = new ConnectionPool(
-                        ConnectionPoolTest::open, ClientSecurity.PLAINTEXT, Runnable::run, timers, 0)) {
+                ConnectionPool pool =
+                        new ConnectionPool(this::open, ClientSecurity.PLAINTEXT, Runnable::run, timers, 0)) {
             HostPort broker = new HostPort("127.0.0.1", port.getLocalPort());
 
             var write = pool.produce(broker, ProduceRequest.getDefaultInstance(), TIMEOUT);
@@ -41,7 +52,59 @@ class ConnectionPoolTest {
         }
     }
 
-    private static ManagedChannel open(HostPort address) {
-        return GrpcProviders.channelTo(address).usePlaintext().build();
+    /**
+     * On Kubernetes, the bootstrap address leads to a random broker. A command gave up with the error of a starting
+     * one, while its handshake with a running one was in progress.
+     */
+    @Test
+    void retryBeforeTheFirstResponseWaitsForItsOwnConnection() throws IOException {
+        try (ServerSocket port = new ServerSocket(0, 2, InetAddress.getLoopbackAddress());
+                SystemTimers timers = new SystemTimers(Runnable::run);
+                ConnectionPool pool =
+                        new ConnectionPool(this::open, ClientSecurity.PLAINTEXT, Runnable::run, timers, 0)) {
+            HostPort bootstrap = new HostPort("127.0.0.1", port.getLocalPort());
+            var method = ClusterServiceGrpc.getGetMetadataMethod();
+            var first = pool.call(bootstrap, method, GetMetadataRequest.getDefaultInstance(), TIMEOUT);
+            port.accept().close();
+            assertThat(first).failsWithin(TIMEOUT);
+            // gRPC may still be handling the failure on another thread.
+            Await.untilAsserted(
+                    () -> assertThat(channels).allMatch(channel -> channel.getState(false) == ConnectivityState.IDLE));
+
+            var retry = pool.call(bootstrap, method, GetMetadataRequest.getDefaultInstance(), TIMEOUT);
+
+            try (Socket slowBroker = port.accept()) {
+                assertThat(slowBroker.getInputStream().read()).isNotNegative();
+                assertThat(retry).isNotDone();
+            }
+        }
+    }
+
+    @Test
+    void timeoutDoesNotAbandonASlowHandshake() throws IOException {
+        try (ServerSocket silent = new ServerSocket(0, 2, InetAddress.getLoopbackAddress());
+                SystemTimers timers = new SystemTimers(Runnable::run);
+                ConnectionPool pool =
+                        new ConnectionPool(this::open, ClientSecurity.PLAINTEXT, Runnable::run, timers, 0)) {
+            HostPort bootstrap = new HostPort("127.0.0.1", silent.getLocalPort());
+            var method = ClusterServiceGrpc.getGetMetadataMethod();
+            var waiting = pool.call(bootstrap, method, GetMetadataRequest.getDefaultInstance(), TIMEOUT);
+            try (Socket slowBroker = silent.accept()) {
+                assertThat(slowBroker.getInputStream().read()).isNotNegative();
+
+                assertThat(pool.call(bootstrap, method, GetMetadataRequest.getDefaultInstance(), Duration.ofMillis(50)))
+                        .failsWithin(TIMEOUT);
+
+                slowBroker.getOutputStream().write(EMPTY_SETTINGS_FRAME);
+                Await.until("the handshake", () -> pool.isConnected(bootstrap));
+                assertThat(waiting).isNotDone();
+            }
+        }
+    }
+
+    private ManagedChannel open(HostPort address) {
+        ManagedChannel channel = GrpcProviders.channelTo(address).usePlaintext().build();
+        channels.add(channel);
+        return channel;
     }
 }
