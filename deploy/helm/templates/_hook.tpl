@@ -22,6 +22,9 @@ containers:
         {{- .script | trim | nindent 8 }}
     env:
       {{- include "millrace.cliEnv" $root | nindent 6 }}
+      - name: INSTALLED_REPLICAS # Chart 2.2.0 has no such ConfigMap.
+        valueFrom:
+          configMapKeyRef: {name: {{ $root.Release.Name }}-installed, key: replicas, optional: true}
     resources: {{ toJson $root.Values.hooks.resources }}
     volumeMounts:
       - {name: tmp, mountPath: /tmp}
@@ -69,15 +72,15 @@ timeout 5 bash -c '</dev/tcp/{{ .Release.Name }}-http.{{ .Release.Namespace }}.s
 {{- end }}
 
 {{/*
-Without a ready broker, only DNS shows whether the count falls: the first surplus broker has a Service even if its pod
-is down, and a pod if 'kubectl scale' has added it. The lookup of the API server's name fails if DNS does not work.
+Without a ready broker, the data cannot move. The count falls if the installed revision has more brokers, or if DNS knows
+a further pod, which 'kubectl scale' has added. The lookup of the API server's name fails if DNS does not work.
 */}}
 {{- define "millrace.drainScript" }}
 if {{ include "millrace.isClusterUp" . }}; then
   exec millrace broker decommission --above {{ .Values.replicas }} --keep-running
 fi
 getent hosts kubernetes.default.svc >/dev/null || { echo "Cannot find the brokers: DNS does not work."; exit 1; }
-if getent hosts {{ .Release.Name }}-broker-{{ add1 .Values.replicas }}.{{ .Release.Namespace }}.svc ||
+if [ "${INSTALLED_REPLICAS:-0}" -gt {{ .Values.replicas }} ] ||
   getent hosts {{ .Release.Name }}-{{ .Values.replicas }}.{{ include "millrace.domain" . }}; then
   echo "Cannot lower replicas to {{ .Values.replicas }}: the data must move first, but no broker is ready."
   exit 1

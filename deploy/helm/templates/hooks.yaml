@@ -58,6 +58,9 @@ change, so it always waits. The StatefulSet of chart 2.2.0 has no hash, and its 
 {{- $restarts := and $hash (ne $hash (include "millrace.brokerPod" . | sha256sum)) }}
 {{- include "millrace.cliHook" (dict "root" . "name" "wait" "weight" 3 "script" (include "millrace.waitScript" .)
       "events" (ternary "pre-upgrade,pre-rollback" "pre-rollback" (not (empty $restarts)))) }}
-{{- else if lookup "v1" "Service" .Release.Namespace (printf "%s-broker-%d" .Release.Name (add1 .Values.replicas)) }}
+{{- else }}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-installed" .Release.Name) }}
+{{- if gt (int (dig "data" "replicas" 0 $installed)) (int .Values.replicas) }}
 {{- fail "replicas cannot be lowered with maintenance=true, because the data must move first." }}
+{{- end }}
 {{- end }}
