@@ -290,6 +290,10 @@ record Switchover(SwitchedCluster here, String process) {
         Map<TopicPartition, Long> ends = endsOf(here.sealAndEndTransactions(role.version(), plainSeals(topics)));
         FailbackPlan plan = planFailback(topics, ends, other, primary);
         if (role.kind() == Kind.DEMOTED) {
+            // If this process was paused, the clusters may have switched again, which makes the plan wrong.
+            refuseIf(
+                    here.describe().role().version() != role.version(),
+                    "another command has changed the role of this cluster; check it with 'millrace standby status'");
             export.accept(plan);
             role = role.next(Kind.FAILING_BACK, process)
                     .withPeer(peer)

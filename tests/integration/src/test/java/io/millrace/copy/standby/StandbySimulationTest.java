@@ -1,7 +1,9 @@
 package io.millrace.copy.standby;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.copy.CopyException;
 import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.replay.FailbackExport;
 import io.millrace.partition.producer.Seal;
@@ -9,8 +11,10 @@ import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.sim.mutation.MutatedSources;
 import io.millrace.raft.sim.mutation.MutatedSources.Patch;
 import io.millrace.testing.Scale;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
@@ -84,5 +88,27 @@ class StandbySimulationTest {
         assertThat(tails).singleElement().matches(it -> it.from() > 0 && it.from() <= 10 && it.until() == end);
         assertThat(east.topics).as("the topic is copied again").isEmpty();
         assertThat(east.store).as("a shared super user is not its own").containsKey("user ops");
+    }
+
+    /** Found by seed 8334: after further switches, the paused command exported records that both clusters had. */
+    @Test
+    void failbackThatWasOvertakenExportsNothing() {
+        var duringCall = new ArrayDeque<Runnable>();
+        var east = new ModelCluster("east", new Random(1), () -> {});
+        var west = new ModelCluster("west", new Random(2), () -> Optional.ofNullable(duringCall.poll())
+                .ifPresent(Runnable::run));
+        var promotion = new Switchover(west, "promotion");
+        west.changeRole(promotion.checkStart(west.describe(), new ClusterRole.Peer("east", "east"), east.role()));
+        promotion.promote(west.role(), east, () -> {});
+
+        // The first call describes the new primary, and the second reads its copier store for the plan.
+        duringCall.add(() -> {});
+        duringCall.add(() -> new Switchover(east, "second failback").failBack(west, plan -> {}, false));
+        List<Switchover.FailbackPlan> exports = new ArrayList<>();
+
+        assertThatThrownBy(() -> new Switchover(east, "paused failback").failBack(west, exports::add, false))
+                .isInstanceOf(CopyException.class);
+        assertThat(east.role().kind()).isEqualTo(ClusterRole.Kind.STANDBY);
+        assertThat(exports).isEmpty();
     }
 }
