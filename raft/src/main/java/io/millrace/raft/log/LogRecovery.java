@@ -333,7 +333,8 @@ final class LogRecovery {
             changed = true;
         }
         changed |= stampIfOwnerless(file);
-        if (changed) {
+        // An entry that was durable only in the redo log can be unflushed here, if the redo log was lost after a kill.
+        if (changed || segment.last().index() > indexed) {
             file.flush();
         }
         if (changed || !scan.endedOnFlushMarker()) {

@@ -28,6 +28,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.SplittableRandom;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
@@ -234,6 +235,23 @@ class RedoLogTest {
         assertThatThrownBy(() -> append(log)).hasMessageContaining("an earlier write or fsync has failed");
         assertThat(RedoFile.names(redo.storage)).isEmpty();
         storage.crash(new Random(1));
+        assertThat(replay()).isEqualTo(entries);
+    }
+
+    /** Found by seed 345390650 of the simulation of wrong disks. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8})
+    void recoveredEntriesAreDurableAlthoughTheRedoLogIsGone(int seed) throws IOException {
+        SegmentedLog log = open(storage, "a");
+        append(log);
+        log.writeShared();
+        log.writeFlushMarker();
+        storage.kill(); // The segment's writes are only in the page cache.
+        redo = new RedoFixture(new SimulatedStorage(), name -> storage, 1 << 20, new Random(2));
+        assertThat(replay()).isEqualTo(entries);
+
+        storage.crash(new Random(new SplittableRandom(seed).nextLong()));
+
         assertThat(replay()).isEqualTo(entries);
     }
 
