@@ -28,8 +28,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
-import java.util.SplittableRandom;
 import java.util.Set;
+import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -235,6 +235,26 @@ class RedoLogTest {
         assertThatThrownBy(() -> append(log)).hasMessageContaining("an earlier write or fsync has failed");
         assertThat(RedoFile.names(redo.storage)).isEmpty();
         storage.crash(new Random(1));
+        assertThat(replay()).isEqualTo(entries);
+    }
+
+    /** Later checks would notice the old entries, so the simulation of wrong disks sees only an unnecessary rebuild. */
+    @Test
+    void olderCopyOfTheRedoLogDoesNotRestoreTruncatedEntries() throws IOException {
+        SegmentedLog log = open(storage, "a");
+        append(log);
+        append(log);
+        SimulatedStorage older = redo.storage.copy();
+        log.truncateFrom(2);
+        entries.remove(1);
+        List<Entry> successor = entriesAfter(entries, 1, 2, 100);
+        log.append(successor);
+        log.sync();
+        entries.addAll(successor);
+        redo.log.checkpoint();
+
+        redo = new RedoFixture(older, name -> storage, redo.table, 1 << 20, new Random(2));
+
         assertThat(replay()).isEqualTo(entries);
     }
 

@@ -12,6 +12,7 @@ import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,13 +60,20 @@ public final class WrongDiskSimulation {
         this.cluster = new DirectoryCluster(3, random, workload);
     }
 
-    /** Searches for a bug in the classes of this class's loader. Returns the violation, or null if there is none. */
+    /**
+     * Searches for a bug in the classes of this class's loader. Returns a wrong record or a false alarm, or null if no
+     * seed has one. Seeds in which the bug only stalls or stops a member are skipped.
+     */
     public static @Nullable String findViolation(long likelySeed, long seeds) {
         for (long seed : ViolationSearch.seeds(likelySeed, seeds)) {
             try {
                 new WrongDiskSimulation(seed).run();
-            } catch (AssertionError violation) {
-                return "seed " + seed + ": " + violation.getMessage();
+            } catch (AssertionError | IllegalStateException violation) {
+                String message = String.valueOf(violation.getMessage());
+                if (Stream.of(RecordWorkload.LOST, RecordWorkload.FOREIGN, RecordWorkload.FALSE_ALARM)
+                        .anyMatch(message::contains)) {
+                    return "seed " + seed + ": " + message;
+                }
             }
         }
         return null;
@@ -147,7 +155,7 @@ public final class WrongDiskSimulation {
     }
 
     private void injectWrongDisk(DirectoryBroker victim, DirectoryBroker lagging, DirectoryBroker intact) {
-        takeCopy(victim);
+        SimulatedDirectory older = random.nextInt(3) == 0 ? copyBeforeTruncation(victim) : anyCopy(victim);
         boolean isLaggingAWitness = random.nextBoolean();
         if (isLaggingAWitness) {
             lagging.isMuted = true;
@@ -174,7 +182,7 @@ public final class WrongDiskSimulation {
         workload.victim = victim.id;
         workload.isWriting = true;
         SimulatedStorage table = victim.directory.root;
-        change(victim, pick(List.of(WrongDisk.values())));
+        change(victim, pick(List.of(WrongDisk.values())), older);
         boolean needsWitness = !victim.directory.root.equals(table);
         isolate(victim);
         for (int starts = random.nextBoolean() ? 0 : random.nextInt(5); starts > 0; starts--) {
@@ -199,6 +207,21 @@ public final class WrongDiskSimulation {
         cluster.run(5_000);
     }
 
+    /** Returns a copy with entries that the broker has truncated since, if it was a leader. */
+    private SimulatedDirectory copyBeforeTruncation(DirectoryBroker broker) {
+        isolate(broker);
+        cluster.run(2_000);
+        SimulatedDirectory copy = broker.directory.copy();
+        awaitCommits();
+        heal();
+        return copy;
+    }
+
+    private SimulatedDirectory anyCopy(DirectoryBroker broker) {
+        takeCopy(broker);
+        return pick(copies.getOrDefault(broker.id, List.of())).copy();
+    }
+
     /** Lets the victim reach only a peer that has seen its newer directory. The power may fail during its reset. */
     private void meet(DirectoryBroker victim, DirectoryBroker witness) {
         cluster.repairLinks();
@@ -215,11 +238,9 @@ public final class WrongDiskSimulation {
         cluster.run(1_000);
     }
 
-    private void change(DirectoryBroker victim, WrongDisk fault) {
+    private void change(DirectoryBroker victim, WrongDisk fault, SimulatedDirectory older) {
         note(fault + " on broker " + victim.id);
         SimulatedDirectory directory = victim.directory;
-        SimulatedDirectory older =
-                pick(copies.getOrDefault(victim.id, List.of())).copy();
         List<String> logs = new ArrayList<>(directory.logs.keySet());
         Collections.shuffle(logs, random);
         SimulatedStorage log = logOf(directory, logs.get(0));
