@@ -216,7 +216,7 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
         send(fourth, write(1));
 
         assertThat(states.get(A)).isInstanceOf(LifecycleState.Running.class);
-        assertThat(states.get(B).isLeaving()).isTrue();
+        assertThat(states.get(B)).matches(LifecycleState::isLeaving);
     }
 
     @Test
