@@ -18,6 +18,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -67,9 +68,7 @@ class ConnectionPoolTest {
             var first = pool.call(bootstrap, method, GetMetadataRequest.getDefaultInstance(), TIMEOUT);
             port.accept().close();
             assertThat(first).failsWithin(TIMEOUT);
-            // gRPC may still be handling the failure on another thread.
-            Await.untilAsserted(
-                    () -> assertThat(channels).allMatch(channel -> channel.getState(false) == ConnectivityState.IDLE));
+            channels.forEach(ConnectionPoolTest::awaitQueuedTasks);
 
             var retry = pool.call(bootstrap, method, GetMetadataRequest.getDefaultInstance(), TIMEOUT);
 
@@ -100,6 +99,13 @@ class ConnectionPoolTest {
                 assertThat(waiting).isNotDone();
             }
         }
+    }
+
+    /** gRPC may still be handling a failure on another thread. It runs the tasks of a channel in order. */
+    private static void awaitQueuedTasks(ManagedChannel channel) {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        channel.notifyWhenStateChanged(ConnectivityState.SHUTDOWN, () -> done.complete(null));
+        done.join();
     }
 
     private ManagedChannel open(HostPort address) {
