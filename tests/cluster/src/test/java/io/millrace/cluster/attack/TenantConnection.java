@@ -101,7 +101,7 @@ final class TenantConnection implements AutoCloseable {
         kafka = null;
         grpc = null;
         try {
-            for (Socket socket : sockets) {
+            for (Socket socket : List.copyOf(sockets)) {
                 sockets.remove(socket);
                 socket.close();
             }

@@ -51,7 +51,8 @@ class PassivePrimaryTest {
                     () -> client.routes().describe("first").routedRecords() == 1);
             backUp(client, directory);
             copier.completeCheckpoint();
-            Await.until("all replicas are passive", () -> sum(primary, "replicas_passive") == BROKERS * TOPICS.size());
+            int replicas = BROKERS * TOPICS.size();
+            Await.until("all replicas are passive", () -> sum(primary, "replicas_passive") == replicas);
             long wakeUps = sum(primary, "replica_wakeups_total");
 
             // A new route must send a new read. That of the first one may have waited since before the passivation.
