@@ -6,6 +6,7 @@ import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.millrace.raft.message.Message;
 import io.millrace.raft.model.Payload;
 import java.nio.ByteBuffer;
+import java.util.Map;
 import org.junit.jupiter.api.Tag;
 
 /** The decoders of the replication port throw only {@link IllegalArgumentException}, and agree with their encoders. */
@@ -52,7 +53,12 @@ class PeerProtocolFuzzTest {
         PeerLiveness liveness = new PeerLiveness(PeerFixtures.id(1, 1), 2_000);
         liveness.onInbound(new PeerId(2, heartbeat.bootId(), "host", 1), 0);
         liveness.onHeartbeat(2, heartbeat, 0);
-        assertThat(liveness.update(0)).containsKey(2).doesNotContainKey(1);
+        Map<Integer, PeerRoute> routes = liveness.update(0);
+        if (heartbeat.health().isWithdrawn()) {
+            assertThat(routes).isEmpty();
+        } else {
+            assertThat(routes).containsKey(2).doesNotContainKey(1);
+        }
         Heartbeat forwarded = liveness.heartbeatFor(3, Payload.EMPTY, 0);
         assertThat(Heartbeat.parse(forwarded.toFrame(null).position(Integer.BYTES), null))
                 .isEqualTo(forwarded);
