@@ -34,7 +34,7 @@ suite tiered 5 '--megabytes 2000' '--seconds 1 --megabytes 150' tiered
 suite schemas 2 '--seconds 4' '--seconds 1' schemas
 suite delay 3 '--seconds 4' '--seconds 1' delay
 suite standby 11 '--seconds 10' '--seconds 1 --megabytes 20' standby
-suite batching 5 '--seconds 2' '--seconds 1 --warm-ups 0' batching
+suite batching 8 '--seconds 2' '--seconds 1 --warm-ups 0' batching
 suite events 2 '' '--rounds 1' events
 
 usage() {

@@ -64,6 +64,12 @@ final class BatchingBenchMain extends PairedBench {
     private static final Duration PACED_WARM_UP = Duration.ofMillis(500);
     private static final List<String> WORDS = List.of("tea", "coffee", "milk", "sugar", "apples", "bread", "rice");
 
+    /**
+     * How often each round of the warm-up repeats the events. At their low rate, the JIT compilers need about a minute,
+     * and the latency is up to six times as high until then.
+     */
+    private static final int EVENT_WARM_UPS = 15;
+
     private static final String WRITES = "writes";
     private static final String SINGLES = "singles";
     private static final String BACKLOG = "backlog";
@@ -106,6 +112,9 @@ final class BatchingBenchMain extends PairedBench {
         }
         for (int run = 1 - warmUps; run <= runs; run++) {
             for (Case each : cases) {
+                for (int i = 1; run < 1 && each.table.equals("events") && i < EVENT_WARM_UPS; i++) {
+                    each.figures.call();
+                }
                 Driver.awaitIdle(each.table, cluster.pids());
                 Map<String, Double> figures = each.figures.call();
                 BenchMain.log("%s, %s, %s: %s", run < 1 ? "warm-up" : "run " + run, each.table, each.column, figures);
