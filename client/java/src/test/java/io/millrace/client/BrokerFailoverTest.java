@@ -57,6 +57,18 @@ class BrokerFailoverTest {
         assertThat(finish(read).records()).hasSize(1);
     }
 
+    /** Brokers report a failed broker as the leader until its partition has elected another. */
+    @Test
+    void requestsDoNotGoToALeaderThatTheMetadataReportsAsFailed() {
+        isolate(1);
+        try (MillraceClient other =
+                fixture.clientWithoutTimeouts(cluster.broker(2).address().toString())) {
+            other.reader("t", 0).fetch(0).join();
+        }
+
+        assertThat(cluster.fetchLog()).containsExactly("2<t-0@0");
+    }
+
     @Test
     void newProducerLeavesAFrozenBroker() {
         freezeFirstBroker();

@@ -9,9 +9,11 @@ import io.millrace.protocol.v1.Topic;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -89,20 +91,30 @@ public record ClusterView(Map<Integer, HostPort> brokers, Map<Integer, String> r
     ClusterView updated(GetMetadataResponse response, long nowNanos) {
         Map<Integer, HostPort> newBrokers = new HashMap<>();
         Map<Integer, String> newRacks = new HashMap<>();
+        Set<Integer> failedBrokers = new HashSet<>();
         for (Broker broker : response.getBrokersList()) {
             newBrokers.put(broker.getId(), new HostPort(broker.getHost(), broker.getPort()));
             if (!broker.getRack().isEmpty()) {
                 newRacks.put(broker.getId(), broker.getRack());
             }
+            if (!broker.getAlive()) {
+                failedBrokers.add(broker.getId());
+            }
         }
         ClusterView view = newBrokers.isEmpty() ? this : new ClusterView(newBrokers, newRacks, topics);
         for (Topic topic : response.getTopicsList()) {
-            view = view.withTopic(topic, nowNanos);
+            view = view.withTopic(topic, failedBrokers, nowNanos);
         }
         return view;
     }
 
-    ClusterView withTopic(Topic topic, long nowNanos) {
+    /**
+     * Returns a view with the topic's metadata.
+     *
+     * @param failedBrokers the brokers whose partitions count as leaderless. The metadata names a failed leader until
+     *     its successor is elected, and a request to a frozen broker waits instead of failing.
+     */
+    ClusterView withTopic(Topic topic, Set<Integer> failedBrokers, long nowNanos) {
         List<@Nullable Leader> leaders = new ArrayList<>();
         TopicView old = topics.get(topic.getName());
         for (Partition partition : topic.getPartitionsList()) {
@@ -111,8 +123,8 @@ public record ClusterView(Map<Integer, HostPort> brokers, Map<Integer, String> r
             if (cachedLeader != null && cachedLeader.term() > partition.getLeaderTerm()) {
                 leaders.add(cachedLeader);
             } else {
-                leaders.add(
-                        partition.hasLeader() ? new Leader(partition.getLeader(), partition.getLeaderTerm()) : null);
+                boolean hasLiveLeader = partition.hasLeader() && !failedBrokers.contains(partition.getLeader());
+                leaders.add(hasLiveLeader ? new Leader(partition.getLeader(), partition.getLeaderTerm()) : null);
             }
         }
         List<List<Integer>> replicas = topic.getPartitionsList().stream()

@@ -166,7 +166,7 @@ public final class MetadataCache {
 
     public void merge(Topic topic) {
         long now = timers.nanoTime();
-        update(v -> v.withTopic(topic, now));
+        update(v -> v.withTopic(topic, Set.of(), now));
     }
 
     public void forget(String topic) {
