@@ -122,9 +122,9 @@ abstract class Dimension implements AutoCloseable {
         private final long firstProducerId;
         private int firstProducerSequence;
 
-        Producers(Server server) throws Exception {
-            super(server, 100, 250);
-            topic = server.createTopic("events", 100);
+        Producers(Server server, int partitions) throws Exception {
+            super(server, partitions, 250);
+            topic = server.createTopic("events", partitions);
             try (Connection connection = server.connect()) {
                 firstProducerId = newProducerId(connection);
             }

@@ -47,7 +47,7 @@ class HonestWorkloadTest {
                         new Workload(
                                 "connections", (server, on, size) -> on.grow(Dimension.Connections::new, 750 * size)),
                         new Workload(
-                                "producers", (server, on, size) -> on.grow(Dimension.Producers::new, 50_000L * size)),
+                                "producers", (server, on, size) -> on.grow(s -> new Dimension.Producers(s, 100), 50_000L * size)),
                         new Workload(
                                 "offsets",
                                 (server, on, size) -> on.grow(s -> new Dimension.Offsets(s, 500, 0), 312_500L * size)),
