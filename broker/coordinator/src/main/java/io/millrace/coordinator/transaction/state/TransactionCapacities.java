@@ -16,13 +16,13 @@ import org.jspecify.annotations.Nullable;
  */
 final class TransactionCapacities {
     /** The heap size of an idle id's encoded state and of its index entries, without its name and owner. */
-    private static final int ID_BYTES = 208;
+    private static final int ID_BYTES = 120;
 
     /** What the decoded state and the indexes of a transaction in progress add, without strings. */
     private static final int OPEN_BYTES = 600;
 
-    /** The indexes can have their own copies of the id of a transaction in progress. */
-    private static final int OPEN_ID_COPIES = 2;
+    /** The table and the indexes can have their own copies of the id of a transaction in progress. */
+    private static final int OPEN_ID_COPIES = 3;
 
     /** The heap size of a participant and of the effect that writes its marker, without a group's name. */
     private static final int PARTICIPANT_BYTES = 192;
@@ -67,7 +67,7 @@ final class TransactionCapacities {
     }
 
     private static long idBytes(String id, Owner owner) {
-        return ID_BYTES + StateBytes.of(id) + owner.principal().getBytes(StandardCharsets.UTF_8).length;
+        return (long) ID_BYTES + id.getBytes(StandardCharsets.UTF_8).length + owner.principal().getBytes(StandardCharsets.UTF_8).length;
     }
 
     private static long openBytes(String id, @Nullable TransactionMetadata state) {

@@ -168,7 +168,7 @@ public final class TransactionStateMachine
         table.forEach((id, state) -> {
             capacities.onChanged(id, null, state);
             if (state.isIdle() && wasPastAtLoading(idleSinceMillis(state))) {
-                idle.add(state.owner(), id, idleSinceMillis(state));
+                idle.add(state.owner(), table.packed(id), idleSinceMillis(state));
             } else if (state.isIdle()) {
                 undated.add(id);
             }
@@ -733,7 +733,7 @@ public final class TransactionStateMachine
             idle.remove(before.owner(), id, idleSinceMillis(before));
         }
         if (after != null && after.isIdle()) {
-            idle.add(after.owner(), id, idleSinceMillis(after));
+            idle.add(after.owner(), table.packed(id), idleSinceMillis(after));
         }
         records.add(record);
     }

@@ -39,8 +39,8 @@ public final class TransactionTable {
     /** The ids that have a transaction in progress or participants, or are damaged. */
     private final NavigableMap<String, TransactionMetadata> active = new TreeMap<>();
 
-    /** All other ids, as an encoded {@link StoredTransactionalId}. There can be millions, and objects are far larger. */
-    private final NavigableMap<String, byte[]> encoded = new TreeMap<>();
+    /** All other ids, in the form of {@link PackedIds}. */
+    private final CompactSortedSet<byte[]> encoded = new CompactSortedSet<>(PackedIds::compare);
 
     private static void validate(StoredTransactionRecord record) {
         StoredTransactionalId it = record.getSnapshot();
@@ -73,20 +73,22 @@ public final class TransactionTable {
                 };
         // Removing the key first makes the table share the record's copy of the id with the indexes.
         active.remove(id);
-        encoded.remove(id);
+        encoded.remove(PackedIds.pack(id));
         if (state != null && state.isIdle() && state.participants().equals(Participants.NONE)) {
-            encoded.put(id, state.stored().toByteArray());
+            encoded.put(PackedIds.pack(id, state.stored()));
         } else if (state != null) {
             active.put(id, state);
         }
     }
 
-    private static TransactionMetadata decode(byte[] stored) {
-        try {
-            return new TransactionMetadata(StoredTransactionalId.parseFrom(stored), Participants.NONE);
-        } catch (InvalidProtocolBufferException e) {
-            throw new IllegalStateException("cannot decode a transactional id that this table has encoded", e);
-        }
+    private static TransactionMetadata decode(byte[] packed) {
+        return new TransactionMetadata(PackedIds.stateOf(packed), Participants.NONE);
+    }
+
+    /** Returns an id in the form of {@link PackedIds}. It is the table's own array if the table has one. */
+    byte[] packed(String id) {
+        byte[] probe = PackedIds.pack(id);
+        return Objects.requireNonNullElse(encoded.find(probe), probe);
     }
 
     /** Returns a copy of all ids, which takes several times the memory of the table. */
@@ -103,17 +105,18 @@ public final class TransactionTable {
 
     void forEach(BiConsumer<String, TransactionMetadata> action) {
         active.forEach(action);
-        encoded.forEach((id, stored) -> action.accept(id, decode(stored)));
+        encoded.forEach(packed -> action.accept(PackedIds.idOf(packed), decode(packed)));
     }
 
     @Nullable TransactionMetadata get(String id) {
-        byte[] stored = encoded.get(id);
-        return stored == null ? active.get(id) : decode(stored);
+        byte[] packed = encoded.find(PackedIds.pack(id));
+        return packed == null ? active.get(id) : decode(packed);
     }
 
     Optional<String> idAfter(String id) {
-        return Stream.of(active, encoded)
-                .flatMap(ids -> Stream.ofNullable(ids.higherKey(id)))
+        return Stream.concat(
+                Stream.ofNullable(active.higherKey(id)),
+                Stream.ofNullable(encoded.higher(PackedIds.pack(id))).map(PackedIds::idOf))
                 .min(Comparator.naturalOrder());
     }
 
