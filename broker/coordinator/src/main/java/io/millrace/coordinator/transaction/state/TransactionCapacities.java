@@ -67,7 +67,9 @@ final class TransactionCapacities {
     }
 
     private static long idBytes(String id, Owner owner) {
-        return (long) ID_BYTES + id.getBytes(StandardCharsets.UTF_8).length + owner.principal().getBytes(StandardCharsets.UTF_8).length;
+        return (long) ID_BYTES
+                + id.getBytes(StandardCharsets.UTF_8).length
+                + owner.principal().getBytes(StandardCharsets.UTF_8).length;
     }
 
     private static long openBytes(String id, @Nullable TransactionMetadata state) {

@@ -1,6 +1,5 @@
 package io.millrace.coordinator.transaction.state;
 
-import com.google.protobuf.InvalidProtocolBufferException;
 import io.millrace.coordinator.format.StoredEndedTransaction;
 import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
 import io.millrace.coordinator.format.StoredTransaction.Status;
@@ -115,8 +114,8 @@ public final class TransactionTable {
 
     Optional<String> idAfter(String id) {
         return Stream.concat(
-                Stream.ofNullable(active.higherKey(id)),
-                Stream.ofNullable(encoded.higher(PackedIds.pack(id))).map(PackedIds::idOf))
+                        Stream.ofNullable(active.higherKey(id)),
+                        Stream.ofNullable(encoded.higher(PackedIds.pack(id))).map(PackedIds::idOf))
                 .min(Comparator.naturalOrder());
     }
 
