@@ -9,7 +9,7 @@ import java.util.Optional;
  * The most partitions that a principal may have after a request. The controller checks it, because concurrent requests
  * could each pass the check on their broker.
  *
- * @param owner the principal that the topic will count for; empty for a caller without a limit
+ * @param owner the principal that the topic will count for; empty for a super user, and without security
  * @param assigned whether an administrator has named the owner. Otherwise a topic that has an owner keeps it.
  */
 public record PartitionAllowance(String owner, long partitionsMax, boolean assigned) {
@@ -54,7 +54,8 @@ public record PartitionAllowance(String owner, long partitionsMax, boolean assig
         return after <= before || after <= remainingFor(topic, metadata)
                 ? Optional.empty()
                 : Optional.of("with its settings and replicas, topic " + topic + " would count as " + after
-                        + " partitions, but " + owner + " may have only " + remainingFor(topic, metadata)
+                        + " partitions, but " + (owner.isEmpty() ? "the cluster" : owner) + " may have only "
+                        + remainingFor(topic, metadata)
                         + " more. Shorten its settings, delete topics, or give the brokers more heap");
     }
 

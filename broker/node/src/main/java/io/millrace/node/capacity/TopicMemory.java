@@ -114,10 +114,12 @@ public final class TopicMemory {
             throw RequestError.FairShareExceeded.ofMemory(kind, payer, addedBytes, full)
                     .asException();
         }
-        return caller.exempt()
-                ? PartitionAllowance.UNLIMITED
-                : new PartitionAllowance(
-                        payer, partitionsByOwner.getOrDefault(payer, 0L) + availableBytes / bytesPerPartition());
+        // The controller counts the changed topic for the payer, even if another principal owns it.
+        long held = partitionsByOwner.getOrDefault(payer, 0L)
+                + (payer.equals(owner)
+                        ? 0
+                        : existing.map(PartitionAllowance::weightOf).orElse(0L));
+        return new PartitionAllowance(payer, held + availableBytes / bytesPerPartition());
     }
 
     /** Returns the capacity {@code partitions}. Its limit is what all free memory of the pool would hold. */

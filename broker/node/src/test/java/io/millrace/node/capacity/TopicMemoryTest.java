@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.common.memory.MemoryPool;
-import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import java.util.Collections;
@@ -60,7 +59,9 @@ class TopicMemoryTest {
     void otherStateAlsoLimitsACallerWithoutAFairShare() {
         pool.kind("offsets").add(MemoryPool.EXEMPT, pool.limit() / 2);
 
-        assertThat(memory.allowance("t", 449, Owner.NONE)).isEqualTo(PartitionAllowance.UNLIMITED);
+        assertThat(memory.allowance("t", 1, Owner.NONE).remainingFor("t", metadata()))
+                .as("the limit for all concurrent requests together")
+                .isEqualTo(450);
         assertThatThrownBy(() -> memory.allowance("t", 451, Owner.NONE)).hasMessageContaining("=topic_bytes");
     }
 
