@@ -179,6 +179,17 @@ public final class Capacity {
         return Math.min(units, Math.max(0, shareBytes / 2 - kind.heldBy(owner.account())) / bytesPerUnit);
     }
 
+    /** Returns whether an amount fits into the owner's share of the pool, including the part for its other kinds. */
+    public synchronized boolean fitsWholeShare(Owner owner, long amount) {
+        if (kind == null) {
+            return amount <= available(owner);
+        }
+        long bytes = amount * bytesPerUnit;
+        long neededBytes = growth == null ? bytes : growth.onAllBrokers(bytes) + growth.unreportedBytes(owner);
+        MemoryPool pool = kind.pool();
+        return neededBytes <= pool.shareOf(owner.account()) - pool.heldBy(owner.account());
+    }
+
     /** Returns how much the owner must release before its share of the pool has space for an amount. */
     public synchronized long shortfall(Owner owner, long amount) {
         if (kind == null) {

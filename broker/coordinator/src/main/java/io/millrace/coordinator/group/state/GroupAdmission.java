@@ -202,9 +202,15 @@ final class GroupAdmission {
         long pendingGrowth = replaces ? 0 : pendingGrowth(commit);
         Owner creator = group.principalOf(ConsumerGroup.CREATOR);
         Owner payer = creator.exempt() ? caller : creator;
+        boolean hasOffsets = !group.offsets().isEmpty();
         return checkCreation(group, commit.getMemberId().isEmpty() || commit.getEpoch() < 0, caller)
                 .or(() -> checkGroupSize("offsets", group.offsets.heapBytes(), growth))
-                .or(() -> table.groupBytes.check(payer, growth))
+                .or(() -> table.groupBytes
+                        .check(payer, growth)
+                        // A running group must be able to commit when its topic gets more partitions.
+                        .filter(full -> commit.getMemberId().isEmpty()
+                                || !hasOffsets
+                                || !table.groupBytes.fitsWholeShare(payer, growth)))
                 .or(() -> table.pendingBytes.check(payer, pendingGrowth));
     }
 

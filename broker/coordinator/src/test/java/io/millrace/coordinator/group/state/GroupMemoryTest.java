@@ -81,6 +81,21 @@ class GroupMemoryTest {
     }
 
     @Test
+    void runningGroupCommitsNewPartitionsWhenOffsetsHaveFilledTheirShare() {
+        accept(BOB, join("g", "m", "t"), commit("g", "m", 1));
+        MemoryPool.Kind offsets = pool.kind("consumer_group_bytes");
+        offsets.add(BOB.account(), offsets.available(BOB.account()));
+        var added = List.of(GroupMessages.partitionOffset(new PartitionKey(7, 3), "t", new OffsetAndMetadata(1, "")));
+
+        reject(commit("new", "", -1));
+        accept(BOB, GroupFixtures.commit("g", "m", 1, added, true));
+
+        offsets.add(BOB.account(), pool.shareOf(BOB.account()) - pool.heldBy(BOB.account()));
+        var large = GroupMessages.partitionOffset(new PartitionKey(7, 2), "t", new OffsetAndMetadata(1, "metadata"));
+        reject(GroupFixtures.commit("g", "m", 1, List.of(large), true));
+    }
+
+    @Test
     void deletedGroupsReleaseEverything() {
         accept(BOB, join("a", "m", "t"), commit("a", "m", 1), consumerHeartbeat("b", 0), classicJoin("c"));
         assertThat(pool.heldBy(BOB.account())).isPositive().isEqualTo(pool.used());
