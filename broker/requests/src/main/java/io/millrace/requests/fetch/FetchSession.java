@@ -87,7 +87,8 @@ public final class FetchSession {
     /** Charges the partitions to the broker's limit. If it returns false, the session must end with this request. */
     public synchronized boolean tryRetain() {
         int growth = Math.max(0, size() - charged);
-        if (hasLongName || !capacity.tryAdd(owner, growth)) {
+        // A session is optional, so it must leave memory for connections.
+        if (hasLongName || growth > capacity.spare(owner) || !capacity.tryAdd(owner, growth)) {
             return false;
         }
         charged += growth;

@@ -2,6 +2,7 @@ package io.millrace.requests.fetch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.common.memory.MemoryPool;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.protocol.security.Principal;
@@ -9,7 +10,7 @@ import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
 class FetchSessionTest {
-    private final Capacity capacity = new Capacity("test", 100);
+    private Capacity capacity = new Capacity("test", 100);
 
     private FetchSession session(Owner owner, String topic, int partitions) {
         FetchSession session = new FetchSession(capacity, owner);
@@ -17,6 +18,15 @@ class FetchSessionTest {
             session.put(new FetchSession.Key(topic, new UUID(0, 0), i), -1, 0, 1);
         }
         return session;
+    }
+
+    @Test
+    void sessionsLeaveHalfOfTheirPoolToConnections() {
+        MemoryPool pool = new MemoryPool("local_state_bytes", 1_000);
+        capacity = new Capacity("fetch_session_partitions", () -> Capacity.NO_LIMIT, 10).join(pool);
+
+        assertThat(session(Owner.NONE, "a", 45).tryRetain()).isTrue();
+        assertThat(session(Owner.NONE, "a", 1).tryRetain()).isFalse();
     }
 
     @Test
