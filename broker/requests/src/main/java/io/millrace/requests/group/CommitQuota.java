@@ -9,18 +9,17 @@ import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 
 /**
- * The rate limit on the offset commits of a client that has a produce quota. Thread-safe.
+ * The part of an offset commit that counts against the produce quota. Thread-safe.
  *
- * <p>Kafka does not count commits, so a consumer with a small quota expects them to be fast. They therefore have their
- * own rate, which is far above what ordinary consumers need. Only large metadata counts against the produce quota too,
- * because a client could store its data there.
+ * <p>Kafka does not count commits, so a consumer with a small quota expects them to be fast, however many it sends. Only
+ * the bytes that no ordinary consumer needs count, because a client could store its data there.
  */
 public final class CommitQuota {
-    /** The approximate size of an offset in the log, without its metadata and its key, which is the group id. */
-    private static final int OFFSET_BYTES = 24;
-
-    /** The metadata of one offset that the produce quota does not count. Kafka Streams writes about 20 bytes. */
+    /** The metadata of one offset that does not count. Kafka Streams writes about 20 bytes. */
     private static final int FREE_METADATA_BYTES = 64;
+
+    /** The log stores the group id with each offset. */
+    private static final int FREE_GROUP_ID_BYTES = 255;
 
     private final Quotas quotas;
 
@@ -42,25 +41,16 @@ public final class CommitQuota {
         if (quotas.isEmpty()) {
             return send.apply(timeoutMillis);
         }
-        long storedBytes = (long) commit.getOffsetsCount()
-                * (OFFSET_BYTES + commit.getGroupBytes().size());
-        long dataBytes = 0;
+        long dataBytes = (long) commit.getOffsetsCount()
+                * Math.max(0, commit.getGroupBytes().size() - FREE_GROUP_ID_BYTES);
         for (GroupCommand.PartitionOffset offset : commit.getOffsetsList()) {
-            int metadataBytes = offset.getStored().getMetadataBytes().size();
-            storedBytes += metadataBytes;
-            dataBytes += Math.max(0, metadataBytes - FREE_METADATA_BYTES);
+            dataBytes += Math.max(0, offset.getStored().getMetadataBytes().size() - FREE_METADATA_BYTES);
         }
-        long commitBytes = storedBytes;
+
         long startNanos = System.nanoTime();
         LongSupplier waitedMillis = () -> TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
         return quotas.produce()
                 .await(caller.principal(), caller.clientId(), dataBytes, timeoutMillis / 2)
-                .thenCompose(charged -> quotas.commits()
-                        .await(
-                                caller.principal(),
-                                caller.clientId(),
-                                commitBytes,
-                                timeoutMillis / 2 - waitedMillis.getAsLong()))
                 .thenCompose(
                         charged -> send.apply(Math.max(timeoutMillis / 2, timeoutMillis - waitedMillis.getAsLong())));
     }

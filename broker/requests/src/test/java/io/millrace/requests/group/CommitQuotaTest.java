@@ -30,9 +30,9 @@ class CommitQuotaTest {
     void ordinaryCommitsDoNotWaitEvenWhileTheProduceQuotaIsUsedUp() {
         time.quotas().produce().charge(Principal.ANONYMOUS, 1_000_000);
 
-        for (int i = 0; i < 100; i++) {
-            assertThat(commit("word-count-app", 100, 20)).isCompleted();
-            time.advance(100);
+        for (int i = 0; i < 1_000; i++) {
+            assertThat(commit("order-processing-service", 500, 20)).isCompleted();
+            time.advance(1);
         }
         for (int i = 0; i < 10; i++) {
             assertThat(commit("mirror", 20_000, 0)).isCompleted();
@@ -63,8 +63,8 @@ class CommitQuotaTest {
 
     @Test
     void manyOffsetsWithALongGroupIdAreLimitedToo() {
-        String group = "g".repeat(1_000);
-        assertThat(commit(group, 1_024, 0)).isCompleted();
+        String group = "g".repeat(755);
+        assertThat(commit(group, 8, 0)).isCompleted();
 
         CompletableFuture<Long> second = commit(group, 1, 0);
         time.advance(2_900);

@@ -30,7 +30,6 @@ public final class Quotas {
     private final InFlightKind memory;
     private final RateQuota produce;
     private final RateQuota fetch;
-    private final RateQuota commits;
     private final RateQuota requestTime;
     private final RateQuota mutations;
     private final ConnectionQuota connections;
@@ -61,13 +60,6 @@ public final class Quotas {
                 metrics.produceDelayed());
         this.fetch = new RateQuota(
                 RateLimit.FETCH_BYTES_PER_SECOND, configured, memory, this::owner, scheduler, metrics.fetchDelayed());
-        this.commits = new RateQuota(
-                RateLimit.COMMIT_BYTES_PER_SECOND,
-                configured,
-                memory,
-                this::owner,
-                scheduler,
-                metrics.produceDelayed());
         this.requestTime = new RateQuota(
                 RateLimit.REQUEST_PERCENTAGE, configured, memory, this::owner, scheduler, metrics.requestDelayed());
         this.mutations = new RateQuota(
@@ -83,7 +75,7 @@ public final class Quotas {
 
     /** Charges a pool for the throttles of the client ids that clients invent. */
     public void chargeClientIdsTo(MemoryPool pool) {
-        List.of(produce, fetch, commits, requestTime, mutations).forEach(rate -> rate.clientIds.join(pool));
+        List.of(produce, fetch, requestTime, mutations).forEach(rate -> rate.clientIds.join(pool));
     }
 
     /** Returns whether no quota is configured. */
@@ -97,11 +89,6 @@ public final class Quotas {
 
     public RateQuota fetch() {
         return fetch;
-    }
-
-    /** Returns the rate of offset commits. It is separate, so that a throttled producer does not delay them. */
-    public RateQuota commits() {
-        return commits;
     }
 
     /** Charges the thread time of work that is done (KIP-124). Never throws. */
@@ -178,7 +165,6 @@ public final class Quotas {
     public void stop() {
         produce.stop();
         fetch.stop();
-        commits.stop();
         requestTime.stop();
         mutations.stop();
     }

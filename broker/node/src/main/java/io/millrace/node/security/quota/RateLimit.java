@@ -12,8 +12,6 @@ import org.jspecify.annotations.Nullable;
 enum RateLimit {
     PRODUCE_BYTES_PER_SECOND,
     FETCH_BYTES_PER_SECOND,
-    /** The rate of offset commits. It follows from the produce quota, and has no setting of its own. */
-    COMMIT_BYTES_PER_SECOND,
     /** Counted in nanoseconds of thread time. */
     REQUEST_PERCENTAGE,
     /** Counted in millionths of a partition, because the rate can be a fraction. */
@@ -21,9 +19,6 @@ enum RateLimit {
 
     static final long UNLIMITED = 0;
     static final long UNITS_PER_PARTITION = 1_000_000;
-
-    /** About 5,000 offsets per second. A small produce quota must not slow down the commits of a consumer. */
-    static final long COMMIT_BYTES_PER_SECOND_MIN = 256 << 10;
 
     private static final long NANOS_PER_PERCENT = 10_000_000;
     /** More than any broker can use. It prevents overflows. */
@@ -64,12 +59,6 @@ enum RateLimit {
         return switch (this) {
             case PRODUCE_BYTES_PER_SECOND -> quota.produceBytesPerSecond().orElse(UNLIMITED);
             case FETCH_BYTES_PER_SECOND -> quota.fetchBytesPerSecond().orElse(UNLIMITED);
-            case COMMIT_BYTES_PER_SECOND ->
-                quota.produceBytesPerSecond().isEmpty()
-                        ? UNLIMITED
-                        : Math.max(
-                                COMMIT_BYTES_PER_SECOND_MIN,
-                                quota.produceBytesPerSecond().getAsLong());
             case REQUEST_PERCENTAGE -> scaled(quota.requestPercentage(), NANOS_PER_PERCENT);
             case CONTROLLER_MUTATION_RATE -> scaled(quota.controllerMutationRate(), UNITS_PER_PARTITION);
         };
