@@ -1,6 +1,7 @@
 package io.millrace.common.net;
 
 import io.millrace.common.memory.InFlightKind;
+import io.millrace.common.memory.LargeArrays;
 import io.millrace.common.memory.MemoryPool;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -247,6 +248,7 @@ final class FrameAdmission {
         dequeue(frame);
         admitted.add(frame);
         count(frame.group, reservedBytes(frame));
+        memory.add(frame.group.account(), LargeArrays.wasteOf(frame.length));
         frame.state = State.ADMITTED;
         frame.onChange.run();
     }
@@ -263,6 +265,7 @@ final class FrameAdmission {
     private void release(Frame frame) {
         if (admitted.remove(frame)) {
             count(frame.group, -reservedBytes(frame));
+            memory.add(frame.group.account(), -LargeArrays.wasteOf(frame.length));
         }
     }
 

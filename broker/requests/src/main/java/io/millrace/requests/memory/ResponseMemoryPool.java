@@ -2,6 +2,7 @@ package io.millrace.requests.memory;
 
 import io.millrace.common.memory.HeapBudget;
 import io.millrace.common.memory.InFlightKind;
+import io.millrace.common.memory.LargeArrays;
 import io.millrace.common.memory.MemoryPool;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.CapacityUsage;
@@ -273,6 +274,7 @@ public final class ResponseMemoryPool {
         private final StateAllowance state = new StateAllowance(connectionState, this::owner);
         private @Nullable Owner owner;
         private long held;
+        private long wastedBytes;
         private volatile boolean closed;
 
         private Account(String connection, Session session) {
@@ -318,7 +320,7 @@ public final class ResponseMemoryPool {
         /** Releases all memory, because the call has ended. */
         public void close() {
             synchronized (ResponseMemoryPool.this) {
-                change(-held);
+                change(-held, -wastedBytes);
                 closed = true;
             }
             state.close();
@@ -341,12 +343,13 @@ public final class ResponseMemoryPool {
             serveWaiters();
         }
 
-        private void change(long size) {
-            if (size != 0 && !closed) {
+        private void change(long size, long wasted) {
+            if ((size != 0 || wasted != 0) && !closed) {
                 held += size;
                 add(connection, size);
                 capacity.add(owner(), size);
-                memory.add(owner().account(), size);
+                wastedBytes += wasted;
+                memory.add(owner().account(), size + wasted);
             }
         }
     }
@@ -496,7 +499,8 @@ public final class ResponseMemoryPool {
         }
 
         private void set(long size) {
-            account.change(size - held);
+            // A large response usually consists of one large batch.
+            account.change(size - held, LargeArrays.wasteOf(size) - LargeArrays.wasteOf(held));
             held = size;
         }
     }

@@ -1,5 +1,6 @@
 package io.millrace.raft.log.cache;
 
+import io.millrace.common.memory.LargeArrays;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
@@ -281,6 +282,7 @@ public final class EntryCache {
     }
 
     private static long costOf(Entry entry) {
-        return ENTRY_OVERHEAD_BYTES + (long) entry.payload().sizeBytes();
+        long bytes = entry.payload().sizeBytes();
+        return ENTRY_OVERHEAD_BYTES + bytes + LargeArrays.wasteOf(bytes);
     }
 }

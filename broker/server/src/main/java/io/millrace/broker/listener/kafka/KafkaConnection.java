@@ -6,6 +6,7 @@ import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.broker.listener.net.FrameWriter;
 import io.millrace.common.dispatch.Tenant;
+import io.millrace.common.memory.LargeArrays;
 import io.millrace.common.net.BoundedFrameDecoder;
 import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.FrameRejectedException;
@@ -198,7 +199,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
                         inFlight.isEmpty() ? SMALL_REQUEST_BYTES : 0);
         long bytes = (long) request.bytes() + KafkaDispatcher.parsingAllowance(request.bytes());
         if (decoder.hasReservation()) {
-            charge.takeOver(bytes);
+            charge.takeOver(bytes + LargeArrays.wasteOf(request.bytes()));
         } else if (!charge.tryStart(bytes)) {
             scheduleRetry();
             return false;
