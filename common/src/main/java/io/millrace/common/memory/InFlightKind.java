@@ -92,21 +92,27 @@ public final class InFlightKind {
         }
     }
 
-    /** Counts bytes that an earlier step of their request is about to release, unless the overdraft is used up. */
-    public boolean tryTakeOver(String account, long bytes) {
+    /** Counts bytes for a request that cannot wait any more, unless the overdraft is used up. */
+    public boolean tryOverdraw(String account, long bytes) {
         synchronized (pool) {
             return addIf(leftOfOverdraft(account) >= 0, account, bytes);
         }
     }
 
-    /** Returns whether the account is using its overdraft, and will release bytes of this kind without further help. */
-    public boolean isDraining(String account) {
-        if (pool.free() > pool.limit() / 10) {
-            return false; // No owner is above its share. This check takes no lock.
-        }
+    /**
+     * Counts bytes for a request that has been admitted, and can wait for more. The requests that wait may have used up
+     * the share, so the only one in this kind may take a fifth of the pool regardless. Its end frees their memory.
+     */
+    public boolean tryContinue(String account, long bytes) {
         synchronized (pool) {
-            return kind.heldBy(account) > 0 && leftOfOverdraft(account) < pool.limit() / 10;
+            boolean isOnlyOne = kind.heldBy(account) == 0 && bytes <= fifth() && pool.used() <= pool.limit() + fifth();
+            return addIf(isOnlyOne || allowsGrowth(account, bytes), account, bytes);
         }
+    }
+
+    /** Returns whether {@link #tryContinue} may succeed later, without help from the requests that wait. */
+    public boolean mayContinueLater(String account, long bytes) {
+        return bytes <= fifth() || kind.heldBy(account) > 0;
     }
 
     private boolean addIf(boolean isAllowed, String account, long bytes) {

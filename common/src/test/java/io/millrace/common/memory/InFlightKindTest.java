@@ -32,8 +32,8 @@ class InFlightKindTest {
         assertThat(requests.admits("User:alice", 1)).isFalse();
         assertThat(requests.tryGrow("User:alice", 800)).isTrue();
         assertThat(requests.tryGrow("User:alice", 800)).isFalse();
-        assertThat(requests.tryTakeOver("User:alice", 1_800)).isTrue();
-        assertThat(requests.tryTakeOver("User:alice", 1)).isFalse();
+        assertThat(requests.tryOverdraw("User:alice", 1_800)).isTrue();
+        assertThat(requests.tryOverdraw("User:alice", 1)).isFalse();
     }
 
     @Test

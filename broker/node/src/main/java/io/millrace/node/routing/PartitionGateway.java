@@ -2,6 +2,7 @@ package io.millrace.node.routing;
 
 import akka.actor.typed.ActorRef;
 import io.millrace.common.memory.InFlightKind;
+import io.millrace.common.memory.LargeArrays;
 import io.millrace.common.memory.MemoryPool;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
@@ -15,6 +16,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PartitionGateway {
     /** The approximate heap size of a request with its callbacks and its entries at the router and the replica. */
-    private static final int CALL_BYTES = 2 << 10;
+    public static final int CALL_BYTES = 2 << 10;
 
     private final List<ActorRef<RequestRouter.Command>> routers;
     private final LongSupplier clockMillis;
@@ -38,7 +40,7 @@ public final class PartitionGateway {
     /** The client listener whose addresses errors contain, or an empty string for no addresses. */
     private final String clientListener;
 
-    /** Whether the caller has charged the records of its writes to the pool, and releases them afterwards. */
+    /** Whether the caller has charged its calls to the pool, and their records until this gateway counts them. */
     private final boolean isPrepaid;
 
     private final InFlightKind requests;
@@ -209,25 +211,28 @@ public final class PartitionGateway {
         Capacity pending = request instanceof PartitionRequest.Fetch ? pendingFetches : pendingOthers;
         boolean waits = request instanceof PartitionRequest.Fetch fetch && fetch.waitUntilMillis() > 0;
         InFlightKind memory = waits ? waitingFetches : calls;
+        int callBytes = isPrepaid ? 0 : CALL_BYTES;
         if (!pending.tryAdd(owner, 1)) {
             call.fail(pending.overloaded(owner, 0));
         } else if (size > 0 && !pendingBytes.tryAddRequest(owner, size)) {
             pending.add(owner, -1);
             call.fail(pendingBytes.overloaded(owner, pendingBytesMax.getAsLong()));
-        } else if (!(waits ? memory.tryAdmit(owner.account(), CALL_BYTES) : tryCharge(calls, owner, CALL_BYTES))) {
+        } else if (!(waits ? memory.tryAdmit(owner.account(), callBytes) : tryCharge(calls, owner, callBytes))) {
             release(owner, pending, size);
             call.fail(RequestError.Overloaded.ofMemory(memory.kind(), owner.account()));
         } else if (size > 0 && !tryCharge(requests, owner, size)) {
-            memory.add(owner.account(), -CALL_BYTES);
+            memory.add(owner.account(), -callBytes);
             release(owner, pending, size);
             call.fail(RequestError.Overloaded.ofMemory(requests.kind(), owner.account()));
         } else {
             // Register the callback before the router gets the call, so that no completion is missed. The returned
             // stage is not needed.
             long beginNanos = System.nanoTime();
+            long wastedBytes = isPrepaid ? 0 : LargeArrays.wasteOf(size);
+            requests.add(owner.account(), wastedBytes);
             var unused = call.response().whenComplete((reply, thrown) -> {
-                memory.add(owner.account(), -CALL_BYTES);
-                requests.add(owner.account(), -size);
+                memory.add(owner.account(), -callBytes);
+                requests.add(owner.account(), -size - wastedBytes);
                 release(owner, pending, size);
                 if (thrown == null) {
                     listener.onResponse(target, request, reply, System.nanoTime() - beginNanos);
@@ -263,7 +268,31 @@ public final class PartitionGateway {
     }
 
     private boolean tryCharge(InFlightKind kind, Owner owner, long bytes) {
-        return isPrepaid ? kind.tryTakeOver(owner.account(), bytes) : kind.tryGrow(owner.account(), bytes);
+        if (isPrepaid) {
+            kind.add(owner.account(), bytes);
+            return true;
+        }
+        return kind.tryGrow(owner.account(), bytes);
+    }
+
+    /**
+     * Sends records that have grown since the caller paid for them, for example by decompression.
+     *
+     * @throws io.millrace.node.error.ApiException OVERLOADED if there is no memory for the additional bytes
+     */
+    public <T> T withGrowth(long bytes, Supplier<T> send) {
+        if (!isPrepaid || bytes <= 0) {
+            return send.get();
+        }
+        String account = owner().account();
+        if (!requests.tryOverdraw(account, bytes)) {
+            throw RequestError.Overloaded.ofMemory(requests.kind(), account).asException();
+        }
+        try {
+            return send.get();
+        } finally {
+            requests.add(account, -bytes); // The call counts them now.
+        }
     }
 
     private void release(Owner owner, Capacity pending, int size) {

@@ -15,6 +15,9 @@ public final class RequestBudget {
     /** The account of all connections that have not authenticated. No principal has this name. */
     public static final String UNAUTHENTICATED = "unauthenticated";
 
+    /** Covers an HTTP or gRPC request with a body of a few kilobytes. */
+    private static final long SMALL_CALL_BYTES_MAX = 32 << 10;
+
     private final MemoryPool pool;
     private final InFlightKind requests;
     private final InFlightKind smallRequests;
@@ -49,12 +52,13 @@ public final class RequestBudget {
     }
 
     /**
-     * Opens a charge of the given size, for a request that cannot wait. The caller must close it.
+     * Opens a charge of the given size, for a request that cannot wait. A small one, such as a request for the metrics,
+     * is served even while large ones wait. The caller must close it.
      *
      * @throws io.millrace.node.error.ApiException see {@link Charge#refusal}
      */
     public Charge acquire(String account, long bytes) {
-        Charge charge = open(account);
+        Charge charge = open(account, bytes <= SMALL_CALL_BYTES_MAX ? bytes : 0);
         charge.acquire(bytes);
         return charge;
     }
@@ -87,6 +91,7 @@ public final class RequestBudget {
         private long smallBytes;
         private InFlightKind kind;
         private long heldBytes;
+        private long callBytes;
         private boolean closed;
 
         private Charge(InFlightKind kind, String account, long smallBytes) {
@@ -107,11 +112,24 @@ public final class RequestBudget {
         }
 
         /**
-         * Returns whether the handler should start later. The size of a frame does not show how many partitions it
-         * has, so a burst of admitted requests can need more memory than they have reserved.
+         * Reserves the memory for the calls of a write to its partitions, and returns whether it is reserved now. The
+         * size of a frame does not show how many partitions it has, so its admission has not covered them.
          */
-        public synchronized boolean shouldPause() {
-            return counted(heldBytes) > 0 && partitionCalls.isDraining(account);
+        public synchronized boolean tryReserveCalls(long bytes) {
+            if (callBytes < bytes && partitionCalls.tryContinue(account, bytes - callBytes)) {
+                callBytes = bytes;
+            }
+            return callBytes >= bytes;
+        }
+
+        /** Returns whether to wait if {@link #tryReserveCalls} fails. Otherwise, the request must be refused. */
+        public boolean mayReserveCallsLater(long bytes) {
+            return partitionCalls.mayContinueLater(account, bytes);
+        }
+
+        public synchronized void releaseCalls() {
+            partitionCalls.add(account, -callBytes);
+            callBytes = 0;
         }
 
         /** Adds bytes to a request that has started, and returns whether it did. A negative amount always succeeds. */
@@ -185,6 +203,7 @@ public final class RequestBudget {
         @Override
         public synchronized void close() {
             release(heldBytes);
+            releaseCalls();
             closed = true;
         }
     }

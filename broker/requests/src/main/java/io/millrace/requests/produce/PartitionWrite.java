@@ -194,11 +194,13 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
         // The callback must not refer to this object, so that the parsed records are freed during the wait.
         LeaderHints leaders = services.leaders();
         RequestContext caller = context.caller();
-        return route(valid, produce.with(policy)).thenApply(reply -> {
-            ProduceResponse.Builder response = respond(valid, produce, (PartitionReply.Produced) reply);
-            leaders.remoteLeader(valid.target(), caller).ifPresent(response::setLeader);
-            return response.build();
-        });
+        long grownBytes = (long) produce.sizeBytes() - records.getSerializedSize();
+        return context.withGrowth(grownBytes, () -> route(valid, produce.with(policy)))
+                .thenApply(reply -> {
+                    ProduceResponse.Builder response = respond(valid, produce, (PartitionReply.Produced) reply);
+                    leaders.remoteLeader(valid.target(), caller).ifPresent(response::setLeader);
+                    return response.build();
+                });
     }
 
     /**

@@ -97,6 +97,11 @@ public final class WriteContext {
         return responseMemory.isClosed();
     }
 
+    /** See {@link PartitionGateway#withGrowth}. */
+    <T> T withGrowth(long bytes, Supplier<T> send) {
+        return gateway.withGrowth(bytes, send);
+    }
+
     /** Creates a reservation for one response. */
     ResponseMemoryPool.Reservation newReservation() {
         return responseMemory.newReservation();

@@ -2,7 +2,6 @@ package io.millrace.requests.memory;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.common.memory.InFlightKind;
 import io.millrace.common.memory.MemoryPool;
 import io.millrace.node.error.RequestError;
 import org.junit.jupiter.api.Test;
@@ -12,22 +11,28 @@ class RequestBudgetTest {
     private final RequestBudget budget = new RequestBudget(pool);
 
     @Test
-    void handlerPausesAboveTheShareOnlyWhileItsOwnCallsCanFreeMemory() {
-        RequestBudget.Charge admitted = budget.open("eve");
-        admitted.takeOver(950);
-        InFlightKind calls = InFlightKind.partitionCalls(pool);
+    void admittedWritesThatHaveFilledTheShareRunOneAtATime() {
+        RequestBudget.Charge first = budget.open("eve");
+        RequestBudget.Charge second = budget.open("eve");
+        first.takeOver(500);
+        second.takeOver(500);
 
-        calls.add("bob", 10);
-        assertThat(admitted.shouldPause()).isFalse();
-        calls.add("eve", 10);
-        assertThat(admitted.shouldPause()).isTrue();
-        admitted.release(200);
-        assertThat(admitted.shouldPause()).isFalse();
+        assertThat(first.tryReserveCalls(201)).isFalse();
+        assertThat(first.mayReserveCallsLater(201)).isFalse();
+        assertThat(first.tryReserveCalls(150)).isTrue();
+        assertThat(second.tryReserveCalls(150)).isFalse();
+        assertThat(second.mayReserveCallsLater(150)).isTrue();
+        first.releaseCalls();
+        assertThat(second.tryReserveCalls(150)).isTrue();
+
+        first.close();
+        second.close();
+        assertThat(pool.used()).isZero();
     }
 
     @Test
     void requestWaitsAtItsTenantsShareAndOthersStart() {
-        RequestBudget.Charge first = budget.acquire("eve", 810);
+        RequestBudget.Charge first = admit("eve", 810);
 
         assertThat(budget.open("eve").tryStart(1)).isFalse();
         assertThat(budget.open("alice").tryStart(150)).isTrue();
@@ -39,7 +44,7 @@ class RequestBudgetTest {
 
     @Test
     void smallRequestStartsWhileLargeOnesHaveFilledTheShare() {
-        budget.acquire("eve", 900);
+        admit("eve", 900);
         RequestBudget.Charge small = budget.open("eve", 100);
 
         assertThat(small.tryStart(100)).isTrue();
@@ -71,9 +76,9 @@ class RequestBudgetTest {
 
     @Test
     void waitingFetchHoldsOnlyWhatItRetainsAndLeavesMemoryForWrites() {
-        RequestBudget.Charge fetch = budget.acquire("eve", 100);
+        RequestBudget.Charge fetch = admit("eve", 100);
         assertThat(fetch.tryWait(810)).isTrue();
-        RequestBudget.Charge next = budget.acquire("eve", 10);
+        RequestBudget.Charge next = admit("eve", 10);
 
         assertThat(next.tryWait(1)).isFalse();
         assertThat(budget.usage().used()).isEqualTo(10);
@@ -86,5 +91,18 @@ class RequestBudgetTest {
     void requestThatCanNeverFitIsNotRetriable() {
         assertThat(budget.open("eve").refusal(1_000)).isInstanceOf(RequestError.Overloaded.class);
         assertThat(budget.open("eve").refusal(1_001)).isInstanceOf(RequestError.InvalidRequest.class);
+    }
+
+    @Test
+    void smallCallIsServedWhileLargeRequestsHaveUsedUpTheOverdraft() {
+        budget.open(MemoryPool.EXEMPT).takeOver(1_100);
+
+        budget.acquire(MemoryPool.EXEMPT, 50).close();
+    }
+
+    private RequestBudget.Charge admit(String account, long bytes) {
+        RequestBudget.Charge charge = budget.open(account);
+        charge.acquire(bytes);
+        return charge;
     }
 }

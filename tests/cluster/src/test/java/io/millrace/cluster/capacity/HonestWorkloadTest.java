@@ -6,8 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.millrace.cluster.capacity.Server.Product;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.apache.kafka.clients.admin.NewPartitions;
 import org.apache.kafka.common.errors.ApiException;
 import org.apache.kafka.common.requests.AbstractRequest;
 import org.junit.jupiter.api.Tag;
@@ -47,7 +50,8 @@ class HonestWorkloadTest {
                         new Workload(
                                 "connections", (server, on, size) -> on.grow(Dimension.Connections::new, 750 * size)),
                         new Workload(
-                                "producers", (server, on, size) -> on.grow(s -> new Dimension.Producers(s, 100), 50_000L * size)),
+                                "producers",
+                                (server, on, size) -> on.grow(s -> new Dimension.Producers(s, 100), 50_000L * size)),
                         new Workload(
                                 "offsets",
                                 (server, on, size) -> on.grow(s -> new Dimension.Offsets(s, 500, 0), 312_500L * size)),
@@ -102,6 +106,37 @@ class HonestWorkloadTest {
 
             assertThat(offsets.count()).isGreaterThan(500_000);
             offsets.assertFirstApplicationWorks();
+        }
+    }
+
+    @Test
+    void concurrentExpansionsCannotExceedTheMemoryTogether() throws Exception {
+        try (Server server = Server.start(Product.MILLRACE, directory, 256, false)) {
+            server.createTopics("small-", 8);
+            server.createTopics("other-", 8);
+            Map<String, NewPartitions> expansions = server.admin().listTopics().names().get().stream()
+                    .collect(Collectors.toMap(name -> name, name -> NewPartitions.increaseTo(10_000)));
+
+            var results = server.admin().createPartitions(expansions).values().values().stream()
+                    .map(result -> result.toCompletionStage()
+                            .handle((done, thrown) -> thrown == null)
+                            .toCompletableFuture()
+                            .join());
+
+            assertThat(results).filteredOn(succeeded -> succeeded).hasSize(2);
+        }
+    }
+
+    /** Records of just over 2 MiB take twice their size in the heap. Kafka runs out of memory here. */
+    @Test
+    void largeRecordsFitBesideFullState() throws Exception {
+        try (Server server = Server.start(Product.MILLRACE, directory, 256, false);
+                Dimension offsets = new Dimension.Offsets(server, 200, 200)) {
+            assertThatThrownBy(() -> offsets.growTo(Long.MAX_VALUE)).isInstanceOf(ApiException.class);
+
+            new HonestWorkloads(server).largeRecordsWithReaders(40, 30, 2_110_000);
+
+            assertThat(server.exhaustion()).isEmpty();
         }
     }
 

@@ -9,15 +9,18 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.Uuid;
-import org.apache.kafka.common.errors.RetriableException;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.message.ConsumerGroupHeartbeatRequestData;
 import org.apache.kafka.common.message.ConsumerGroupHeartbeatRequestData.TopicPartitions;
 import org.apache.kafka.common.message.ShareGroupHeartbeatRequestData;
@@ -118,8 +121,8 @@ final class HonestWorkloads {
     }
 
     /**
-     * Producers that all send several large requests at the same moment. Requests for one partition must wait, and not
-     * fail. Those for many partitions need more memory than their size shows, and must succeed after retries.
+     * Producers that all send several large requests at the same moment. Their requests must wait, and not
+     * fail, although those for many partitions need more memory than their size shows.
      */
     void burstOfLargeRequests(int producers, int partitions) throws Exception {
         int requests = 3;
@@ -133,19 +136,37 @@ final class HonestWorkloads {
             for (int i = 0; i < requests; i++) {
                 connection.write(frame, 0, frame.length);
             }
-            int refused = 0;
             for (int i = 0; i < requests; i++) {
+                connection.receive(large);
+            }
+        });
+    }
+
+    /** Each producer writes two large records, while the readers fetch one of them again and again. */
+    void largeRecordsWithReaders(int producers, int readers, int recordBytes) throws Exception {
+        Topic topic = server.createTopic("large", 1);
+        var limit = new AlterConfigOp(new ConfigEntry("max.message.bytes", "5000000"), AlterConfigOp.OpType.SET);
+        server.admin()
+                .incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.TOPIC, "large"), List.of(limit)))
+                .all()
+                .get();
+        AbstractRequest write = topic.plainWrite(recordBytes);
+        try (Connection connection = server.connect()) {
+            connection.callWithRetries(write);
+        }
+
+        CountDownLatch writing = new CountDownLatch(producers);
+        Connection.forEach(server, readers + producers, readers + producers, (connection, item) -> {
+            if (item < producers) {
                 try {
-                    connection.receive(large);
-                } catch (RetriableException e) {
-                    if (partitions == 1) {
-                        throw e;
-                    }
-                    refused++;
+                    connection.callWithRetries(write);
+                    connection.callWithRetries(write);
+                } finally {
+                    writing.countDown();
                 }
             }
-            for (int i = 0; i < refused; i++) {
-                connection.callWithRetries(large);
+            while (item >= producers && writing.getCount() > 0) {
+                connection.callWithRetries(topic.idleFetch(0));
             }
         });
     }

@@ -13,6 +13,7 @@ import io.millrace.common.net.ClientText;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.common.net.ReceiveMemoryPool;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.routing.PartitionGateway;
 import io.millrace.protocol.security.Principal;
 import io.millrace.requests.memory.RequestBudget;
 import io.millrace.requests.metrics.KafkaApiMeters;
@@ -105,6 +106,12 @@ final class KafkaDispatcher {
     /** Whether a produce request with acks has started after the disconnect. Only {@link #dispatch} uses it. */
     private boolean hasUnsendableResponse;
 
+    /** The produce request that waits for memory, if any. Only {@link #dispatch} uses it. */
+    private @Nullable Postponed postponed;
+
+    /** It is parsed again when it has its memory, because the parsed fields are a part of that. */
+    private record Postponed(ResponseSequencer.Slot slot, long callBytes) {}
+
     /** Creates a dispatcher that charges large responses to {@code memory}. */
     KafkaDispatcher(
             KafkaService service,
@@ -179,9 +186,24 @@ final class KafkaDispatcher {
      * throw.
      *
      * @param charge holds the frame and its {@link #parsingAllowance}; it is closed when the request has ended
+     * @return false if the request waits for memory. The next call must then have the same request
      */
-    void dispatch(ByteBuffer frame, RequestBudget.Charge charge) {
-        ResponseSequencer.Slot slot = responses.reserve();
+    boolean dispatch(ByteBuffer frame, RequestBudget.Charge charge) {
+        Postponed waiting = postponed;
+        if (waiting != null && !failed && mustWait(charge, waiting.callBytes())) {
+            return false;
+        }
+        postponed = null;
+        dispatch(frame, charge, waiting == null ? responses.reserve() : waiting.slot());
+        return postponed == null;
+    }
+
+    /** A write waits instead of failing, as in Kafka. With acks=0, its client would not send it again. */
+    private static boolean mustWait(RequestBudget.Charge charge, long callBytes) {
+        return !charge.tryReserveCalls(callBytes) && charge.mayReserveCallsLater(callBytes);
+    }
+
+    private void dispatch(ByteBuffer frame, RequestBudget.Charge charge, ResponseSequencer.Slot slot) {
         if (authenticator.expectsRawToken()) {
             var unused = authenticator.onRawToken(frame).whenComplete((token, thrown) -> {
                 if (thrown != null) {
@@ -215,7 +237,7 @@ final class KafkaDispatcher {
         start.run();
     }
 
-    /** Returns the action that completes the slot. Like Kafka, it ignores bytes after the last field. */
+    /** Returns the action that completes the slot, or postpones the request. Like Kafka, it ignores bytes after the last field. */
     private Runnable parse(
             ByteBuffer frame, short keyId, short version, ResponseSequencer.Slot slot, RequestBudget.Charge charge) {
         KafkaHandlers.Entry api = find(keyId);
@@ -240,18 +262,29 @@ final class KafkaDispatcher {
             return () -> send(slot, rejection, charge::close);
         }
         AbstractRequest body = reader.readRequest(key, version);
-        if (body.data() instanceof ProduceRequestData produce) {
-            batches.onParsed(produce);
+        long growth = REQUEST_OVERHEAD_BYTES + reader.parsedBytes() - parsingAllowance(frame.remaining());
+        if (!(body.data() instanceof ProduceRequestData produce)) {
+            return () -> start(api, header, body, charge, charge.tryAdd(growth) ? 0 : growth, slot);
         }
-        if (disconnected && body.data() instanceof ProduceRequestData produce && produce.acks() != 0) {
+
+        batches.onParsed(produce);
+        // The allowance covers a request for one partition.
+        long callBytes = growth
+                + produce.topicData().stream()
+                        .mapToLong(topic -> (long) PartitionGateway.CALL_BYTES
+                                * topic.partitionData().size())
+                        .sum();
+        if (mustWait(charge, callBytes)) {
+            return () -> postponed = new Postponed(slot, callBytes);
+        }
+        if (disconnected && produce.acks() != 0) {
             // Kafka writes the request, and stops reading when it cannot send the response.
             if (hasUnsendableResponse) {
                 return () -> send(slot, null, charge::close);
             }
             hasUnsendableResponse = true;
         }
-        long growth = REQUEST_OVERHEAD_BYTES + reader.parsedBytes() - parsingAllowance(frame.remaining());
-        return () -> start(api, header, body, charge, growth, slot);
+        return () -> start(api, header, body, charge, charge.tryReserveCalls(callBytes) ? 0 : callBytes, slot);
     }
 
     private KafkaHandlers.Entry find(short keyId) {
@@ -266,12 +299,13 @@ final class KafkaDispatcher {
         throw new IllegalArgumentException("the API is not supported");
     }
 
+    /** @param missingBytes the memory that the request needs but did not get, in which case it fails */
     private void start(
             KafkaHandlers.Entry api,
             RequestHeaderData header,
             AbstractRequest body,
             RequestBudget.Charge charge,
-            long growth,
+            long missingBytes,
             ResponseSequencer.Slot slot) {
         long startNanos = System.nanoTime();
         KafkaApiMeters meters = service.meters().apply(api.key());
@@ -285,11 +319,11 @@ final class KafkaDispatcher {
         request.onResponseWritten(charge::close);
         CompletionStage<? extends ApiMessage> result;
         try {
-            if (!charge.tryAdd(growth)) {
+            if (missingBytes > 0) {
                 if (api.key() == ApiKeys.PRODUCE) {
                     request.writes().onBatchRefused();
                 }
-                throw charge.refusal(growth).asException();
+                throw charge.refusal(missingBytes).asException();
             }
             result = api.serves(request.version())
                     ? api.handler().handle(body.data(), request)
@@ -313,6 +347,7 @@ final class KafkaDispatcher {
             } catch (RuntimeException | OutOfMemoryError e) {
                 onUnexpected(e);
             }
+            charge.releaseCalls(); // A client that does not read its responses must not hold up other writes.
             meters.recordRequest(System.nanoTime() - startNanos);
             sendCharged(slot, encoded, request::markResponseWritten);
         });

@@ -10,7 +10,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.BiConsumer;
+import java.util.function.BiPredicate;
 
 /**
  * The complete requests of one connection that wait for a dispatcher thread. They are handled one at a time, in order.
@@ -35,7 +35,7 @@ public final class FrameQueue {
     private record Entry(Tenant tenant, ByteBuffer request, RequestBudget.Charge charge, long size) {}
 
     private final Shared shared;
-    private final BiConsumer<ByteBuffer, RequestBudget.Charge> handler;
+    private final BiPredicate<ByteBuffer, RequestBudget.Charge> handler;
     private final Runnable onSpaceAvailable;
     private final Queue<Entry> requests = new ConcurrentLinkedQueue<>();
     private final AtomicLong bytes = new AtomicLong();
@@ -45,10 +45,11 @@ public final class FrameQueue {
     /**
      * Creates a queue. Both callbacks run on the executor.
      *
-     * @param handler handles one request, and later closes its charge; must not throw
+     * @param handler handles one request, and later closes its charge; must not throw. If it returns false, it gets
+     *     the same request again after a pause
      * @param onSpaceAvailable called when the queue is no longer full
      */
-    public FrameQueue(Shared shared, BiConsumer<ByteBuffer, RequestBudget.Charge> handler, Runnable onSpaceAvailable) {
+    public FrameQueue(Shared shared, BiPredicate<ByteBuffer, RequestBudget.Charge> handler, Runnable onSpaceAvailable) {
         this.shared = shared;
         this.handler = handler;
         this.onSpaceAvailable = onSpaceAvailable;
@@ -77,12 +78,12 @@ public final class FrameQueue {
         long startNanos = System.nanoTime();
         Tenant tenant = Tenant.current();
         do {
-            if (requests.element().charge().shouldPause()) {
+            Entry next = requests.element();
+            if (!handler.test(next.request(), next.charge())) {
                 AFTER_PAUSE.execute(this::schedule);
                 return;
             }
-            Entry next = requests.remove();
-            handler.accept(next.request(), next.charge());
+            requests.remove();
             long before = bytes.getAndAdd(-next.size());
             if (before >= BYTES_FULL && before - next.size() < BYTES_FULL) {
                 onSpaceAvailable.run();
