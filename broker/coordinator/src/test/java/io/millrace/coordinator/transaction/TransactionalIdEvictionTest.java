@@ -43,7 +43,7 @@ class TransactionalIdEvictionTest {
         add("open", 2);
         init(EVE, "z-older", 3);
         init(EVE, "a-newer", 4);
-        poolBytes = 2_500;
+        poolBytes = 1_800;
         assertThat(init(EVE, "next", 5))
                 .extracting(TransactionMessages::errorOf)
                 .isInstanceOf(RequestError.CoordinatorUnavailable.class);

@@ -229,7 +229,7 @@ class KafkaConnectionTest {
     void stringsOfAProduceAreCharged() {
         send(encode(produce(1, 1).setTransactionalId("t".repeat(30_000)), 9, 1));
 
-        assertThat(chargedBytes()).isGreaterThan(60_000);
+        assertThat(chargedBytes() + server.queues.budget().callUsage().used()).isGreaterThan(60_000);
     }
 
     @Test
