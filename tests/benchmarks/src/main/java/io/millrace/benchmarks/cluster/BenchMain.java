@@ -46,9 +46,13 @@ import picocli.CommandLine.Parameters;
             "",
             "Systems: millrace (the Java client), millrace-generated (a generated Akka gRPC client),"
                     + " millrace-kafka (Kafka's client), millrace-secure (TLS, password, ACLs),"
-                    + " millrace-baseline and millrace-baseline-kafka (the brokers of --baseline; only if named),"
-                    + " kafka (default flush), kafka-flushed (flush.messages=1), nats (if nats-server is installed).",
+                    + " millrace-baseline, millrace-baseline-kafka and millrace-baseline-secure (the brokers of"
+                    + " --baseline; only if named),"
+                    + " kafka (default flush), kafka-flushed (flush.messages=1), nats (if nats-server is installed),"
+                    + " nats-flushed (sync_interval: always).",
             "Scenarios of 'writes': 1KiB-1p, 1KiB-12p (throughput), latency (1,000 records/s).",
+            "Scenarios of 'delivery': consumer-N and queue-N, for N = 10, 100, 1000 and 10000 messages/s and for max."
+                    + " Also queue-200, and queue-one-key. The queue of millrace is its event bus.",
             "Scenario of 'reads': read-12p (a whole topic, warm and cold).",
             "Scenarios of 'keyed', with Kafka's client at its default settings: keyed-12p, keyed-100p,"
                     + " keyed-1000p (throughput),"
@@ -78,7 +82,7 @@ public final class BenchMain implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "WORK",
             defaultValue = "writes",
-            description = "'writes', 'reads', 'keyed', 'queues' or 'transactions'. Default: writes.")
+            description = "'writes', 'reads', 'delivery', 'keyed', 'queues' or 'transactions'. Default: writes.")
     private Scenario.Workload work = Scenario.Workload.WRITES;
 
     @Option(
@@ -151,7 +155,7 @@ public final class BenchMain implements Callable<Integer> {
             description = "The heap of the brokers of Millrace and Kafka, for example 256m. Default: 1g.")
     private String serverHeap = "1g";
 
-    @Option(names = "--base-port", paramLabel = "N", description = "The servers use ports N to N+139. Default: 9692.")
+    @Option(names = "--base-port", paramLabel = "N", description = "The servers use ports N to N+159. Default: 9692.")
     private int basePort = 9_692;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -181,7 +185,8 @@ public final class BenchMain implements Callable<Integer> {
 
     /** Runs {@code bin/bench}. */
     public static void main(String[] arguments) {
-        CommandLine command = new CommandLine(new BenchMain());
+        // The options of 'bin/bench compare' come last, and replace its defaults.
+        CommandLine command = new CommandLine(new BenchMain()).setOverwrittenOptionsAllowed(true);
         command.registerConverter(SystemUnderTest.class, label -> named(SystemUnderTest.values(), label));
         command.registerConverter(Scenario.class, label -> named(Scenario.values(), label));
         command.registerConverter(Scenario.Workload.class, label -> named(Scenario.Workload.values(), label));
@@ -278,11 +283,15 @@ public final class BenchMain implements Callable<Integer> {
         return switch (kind) {
             case MILLRACE -> new MillraceCluster(home, heap, own, port, false);
             case MILLRACE_SECURE -> new MillraceCluster(home, heap, own, port, true);
-            case MILLRACE_BASELINE ->
+            case MILLRACE_BASELINE, MILLRACE_BASELINE_SECURE ->
                 new MillraceCluster(
-                        Objects.requireNonNullElse(baseline, home), heap + " " + baselineJavaOptions, own, port, false);
+                        Objects.requireNonNullElse(baseline, home),
+                        heap + " " + baselineJavaOptions,
+                        own,
+                        port,
+                        kind == ClusterKind.MILLRACE_BASELINE_SECURE);
             case KAFKA, KAFKA_FLUSHED -> new KafkaCluster(kafkaVersion, home, own, port).withJavaOption(heap);
-            case NATS -> new NatsCluster(own, port);
+            case NATS, NATS_FLUSHED -> new NatsCluster(own, port, kind == ClusterKind.NATS_FLUSHED);
         };
     }
 
@@ -302,7 +311,7 @@ public final class BenchMain implements Callable<Integer> {
     private void awaitReady(SystemUnderTest system) throws Exception {
         long deadline = System.nanoTime() + READY_TIMEOUT.toNanos();
         while (!stopping) {
-            Task probe = new Task("ready" + topics++, false, Scenario.Kind.READY, 0, 0, 0, 0, 0, List.of(), "");
+            Task probe = new Task("ready" + topics++, false, Scenario.Kind.READY, 0, 0, 0, 0, 0, 0, List.of(), "");
             String problem = execute(probe, system).problem();
             if (problem == null) {
                 return;
@@ -496,6 +505,7 @@ public final class BenchMain implements Callable<Integer> {
                 scenario.kind,
                 scenario.recordBytes,
                 partitions,
+                scenario.rate,
                 warmUp,
                 measure,
                 megabytes,

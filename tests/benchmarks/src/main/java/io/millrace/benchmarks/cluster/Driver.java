@@ -83,6 +83,7 @@ public final class Driver {
             case READY -> ready(task);
             case THROUGHPUT -> throughput(task);
             case LATENCY -> latency(task);
+            case CONSUMER_DELIVERY, QUEUE_DELIVERY, ONE_KEY -> new DeliveryScenario(client, task).run();
             case KEYED -> new KeyedScenarios((KafkaLoadClient) client, task).throughput();
             case KEYED_DELIVERY -> new KeyedScenarios((KafkaLoadClient) client, task).delivery();
             case READ -> new ReadScenario(client, task).read();

@@ -48,10 +48,11 @@ final class DriverMain {
         return switch (system) {
             case MILLRACE, MILLRACE_BASELINE -> new MillraceLoadClient(bootstrap);
             case MILLRACE_GENERATED -> new GeneratedLoadClient(bootstrap);
-            case MILLRACE_SECURE -> new MillraceLoadClient(new BenchUser(serverDirectory).client(bootstrap));
+            case MILLRACE_SECURE, MILLRACE_BASELINE_SECURE ->
+                new MillraceLoadClient(new BenchUser(serverDirectory).client(bootstrap));
             case KAFKA, MILLRACE_KAFKA, MILLRACE_BASELINE_KAFKA -> new KafkaLoadClient(bootstrap, false);
             case KAFKA_FLUSHED -> new KafkaLoadClient(bootstrap, true);
-            case NATS -> new NatsLoadClient(bootstrap);
+            case NATS, NATS_FLUSHED -> new NatsLoadClient(bootstrap);
         };
     }
 }

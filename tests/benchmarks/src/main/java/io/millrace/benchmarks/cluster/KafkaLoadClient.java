@@ -1,13 +1,16 @@
 package io.millrace.benchmarks.cluster;
 
 import io.millrace.cli.load.LoadGenerator;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
+import java.util.function.Consumer;
 import java.util.function.IntConsumer;
+import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.CommonClientConfigs;
 import org.apache.kafka.clients.admin.Admin;
@@ -151,6 +154,10 @@ final class KafkaLoadClient implements LoadClient {
 
     @Override
     public Receiver receive(String topic, int partitions, IntConsumer handler) {
+        return receiveValues(topic, partitions, value -> handler.accept(value.length));
+    }
+
+    private Receiver receiveValues(String topic, int partitions, Consumer<byte[]> handler) {
         KafkaConsumer<byte[], byte[]> consumer = consumer();
         List<TopicPartition> all = IntStream.range(0, partitions)
                 .mapToObj(partition -> new TopicPartition(topic, partition))
@@ -158,7 +165,7 @@ final class KafkaLoadClient implements LoadClient {
         consumer.assign(all);
         consumer.seekToBeginning(all);
         return new PollingThread(
-                consumer, wait -> consumer.poll(wait).forEach(record -> handler.accept(record.value().length)));
+                consumer, wait -> consumer.poll(wait).forEach(record -> handler.accept(record.value())));
     }
 
     private KafkaConsumer<byte[], byte[]> consumer() {
@@ -190,13 +197,39 @@ final class KafkaLoadClient implements LoadClient {
     }
 
     @Override
-    public Receiver receiveFromQueue(String topic, String group, int partition, IntConsumer handler) {
+    public Pipeline pipeline(String topic, int partitions, boolean isQueue, LongConsumer handler) throws Exception {
+        Consumer<byte[]> values = value -> handler.accept(DeliveryScenario.numberOf(value));
+        Receiver receiver;
+        if (isQueue) {
+            createQueue(topic, topic, partitions);
+            var consumer = shareConsumer(topic, topic);
+            // Each poll acknowledges the records of the previous one.
+            receiver = new PollingThread(
+                    consumer, wait -> consumer.poll(wait).forEach(record -> values.accept(record.value())));
+        } else {
+            receiver = receiveValues(topic, partitions, values);
+        }
+        var producer = producer(0, Map.of(ProducerConfig.BATCH_SIZE_CONFIG, 16 << 10));
+        Publisher publisher = (key, number) -> {
+            byte[] name = ("key-" + key).getBytes(StandardCharsets.UTF_8);
+            var unused = producer.send(new ProducerRecord<>(topic, name, DeliveryScenario.valueOf(number)));
+        };
+        return new Pipeline(publisher, producer, receiver);
+    }
+
+    private KafkaShareConsumer<byte[], byte[]> shareConsumer(String topic, String group) {
         Map<String, Object> settings = Map.of(
                 ConsumerConfig.BOOTSTRAP_SERVERS_CONFIG, bootstrap,
                 ConsumerConfig.GROUP_ID_CONFIG, group,
                 ConsumerConfig.MAX_POLL_RECORDS_CONFIG, QueueScenario.MESSAGES_MAX);
         var consumer = new KafkaShareConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
         consumer.subscribe(List.of(topic));
+        return consumer;
+    }
+
+    @Override
+    public Receiver receiveFromQueue(String topic, String group, int partition, IntConsumer handler) {
+        var consumer = shareConsumer(topic, group);
         return new PollingThread(consumer, wait -> {
             int count = consumer.poll(wait).count();
             for (var failure : consumer.commitSync().values()) {

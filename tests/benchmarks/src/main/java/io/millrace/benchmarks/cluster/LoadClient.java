@@ -3,6 +3,7 @@ package io.millrace.benchmarks.cluster;
 import io.millrace.cli.load.LoadGenerator;
 import java.util.List;
 import java.util.function.IntConsumer;
+import java.util.function.LongConsumer;
 
 /** One system's Java client, configured as a careful user of that system would. */
 public interface LoadClient extends AutoCloseable {
@@ -54,8 +55,35 @@ public interface LoadClient extends AutoCloseable {
      */
     Receiver receiveFromQueue(String topic, String group, int partition, IntConsumer handler) throws Exception;
 
+    /**
+     * Connects a publisher to a handler, with the client's default settings but without linger.
+     *
+     * @param isQueue whether the handler consumes a queue, and acknowledges each message
+     * @param handler receives the number of each message, on any thread
+     */
+    Pipeline pipeline(String topic, int partitions, boolean isQueue, LongConsumer handler) throws Exception;
+
     @Override
     void close();
+
+    /** A publisher and its consumer. */
+    record Pipeline(Publisher publisher, AutoCloseable producer, AutoCloseable consumer) implements AutoCloseable {
+        void publish(int key, long number) {
+            publisher.publish(key, number);
+        }
+
+        @Override
+        public void close() throws Exception {
+            try (consumer) {
+                producer.close();
+            }
+        }
+    }
+
+    /** The sender of a {@link Pipeline}. It does not wait, and a message that fails is never handled. */
+    interface Publisher {
+        void publish(int key, long number);
+    }
 
     /** A consumer. */
     interface Receiver extends AutoCloseable {

@@ -6,6 +6,8 @@ enum Metric {
     SERVER_CPU("server CPU s per million records"),
     CLIENT_CPU("client CPU s per million records"),
     SERVER_CORES("server CPU, cores"),
+    CLIENT_CORES("client CPU, cores"),
+    HANDLED_PER_SECOND("handled messages/s"),
     RECORDS_PER_BATCH("records per batch"),
     DISK_BYTES("bytes written to the device per record"),
     DISK_FLUSHES("device flushes per record"),

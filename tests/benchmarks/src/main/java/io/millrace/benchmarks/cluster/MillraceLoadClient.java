@@ -4,6 +4,7 @@ import io.millrace.cli.load.LoadGenerator;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.eventbus.EventBus;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
@@ -17,6 +18,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntConsumer;
+import java.util.function.LongConsumer;
 
 /**
  * The Millrace client. Its producer is idempotent and, like Kafka's, has as many batches in flight as idempotence
@@ -99,6 +101,38 @@ public class MillraceLoadClient implements LoadClient {
             messages.stream().map(QueueMessage::ack).toList().forEach(CompletableFuture::join);
             handler.accept(messages.size());
         });
+    }
+
+    /** An event whose JSON has about the size of the other systems' messages. */
+    public record Event(int aggregate, long number, String text) {}
+
+    @Override
+    public Pipeline pipeline(String topic, int partitions, boolean isQueue, LongConsumer handler) {
+        if (isQueue) {
+            EventBus bus = EventBus.builder(client, topic)
+                    .route(Event.class, topic, Event::aggregate)
+                    .build();
+            bus.subscribe(topic, Event.class, event -> handler.accept(event.number()))
+                    .join();
+            String text = "x".repeat(DeliveryScenario.MESSAGE_BYTES - 50);
+            Publisher publisher = (key, number) -> {
+                var unused = bus.publishAsync(new Event(key, number, text));
+            };
+            return new Pipeline(publisher, bus, () -> client.queueAdmin().deleteGroup(topic));
+        }
+
+        Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT);
+        consumer.assign(consumer.partitionsOf(topic));
+        Producer producer = client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ZERO));
+        return new Pipeline(
+                (key, number) -> producer.send(
+                        ProducerRecord.of(
+                                topic, Bytes.utf8("key-" + key), Bytes.wrap(DeliveryScenario.valueOf(number))),
+                        (position, failure) -> {}),
+                producer,
+                new PollingThread(consumer, wait -> consumer.poll(wait)
+                        .forEach(record -> handler.accept(DeliveryScenario.numberOf(
+                                Objects.requireNonNull(record.value()).toByteArray())))));
     }
 
     @Override

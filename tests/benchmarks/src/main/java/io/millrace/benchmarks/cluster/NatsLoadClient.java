@@ -6,6 +6,7 @@ import io.nats.client.Dispatcher;
 import io.nats.client.JetStream;
 import io.nats.client.JetStreamSubscription;
 import io.nats.client.Message;
+import io.nats.client.MessageConsumer;
 import io.nats.client.Nats;
 import io.nats.client.Options;
 import io.nats.client.PullSubscribeOptions;
@@ -15,9 +16,12 @@ import io.nats.client.api.ConsumerConfiguration;
 import io.nats.client.api.StorageType;
 import io.nats.client.api.StreamConfiguration;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Semaphore;
+import java.util.function.Consumer;
 import java.util.function.IntConsumer;
+import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
 
 /**
@@ -109,6 +113,10 @@ public final class NatsLoadClient implements LoadClient {
      */
     @Override
     public Receiver receive(String topic, int partitions, IntConsumer handler) throws Exception {
+        return receiveValues(topic, partitions, value -> handler.accept(value.length));
+    }
+
+    private Receiver receiveValues(String topic, int partitions, Consumer<byte[]> handler) throws Exception {
         JetStream streams = connection.jetStream();
         Dispatcher dispatcher = connection.createDispatcher();
         // By default, the client drops messages beyond 64 MB. The server's flow control already bounds each stream.
@@ -117,11 +125,7 @@ public final class NatsLoadClient implements LoadClient {
                 PushSubscribeOptions.builder().ordered(true).build();
         for (int partition = 0; partition < partitions; partition++) {
             streams.subscribe(
-                    stream(topic, partition),
-                    dispatcher,
-                    message -> handler.accept(message.getData().length),
-                    false,
-                    ordered);
+                    stream(topic, partition), dispatcher, message -> handler.accept(message.getData()), false, ordered);
         }
         return () -> connection.closeDispatcher(dispatcher);
     }
@@ -152,6 +156,34 @@ public final class NatsLoadClient implements LoadClient {
                 messages.get(messages.size() - 1).ackSync(Duration.ofSeconds(30));
             }
             handler.accept(messages.size());
+        });
+    }
+
+    @Override
+    public Pipeline pipeline(String topic, int partitions, boolean isQueue, LongConsumer handler) throws Exception {
+        JetStream streams = connection.jetStream();
+        Publisher publisher = (key, number) -> {
+            var unused = streams.publishAsync(stream(topic, key % partitions), DeliveryScenario.valueOf(number));
+        };
+        Consumer<byte[]> values = value -> handler.accept(DeliveryScenario.numberOf(value));
+        if (!isQueue) {
+            return new Pipeline(publisher, () -> {}, receiveValues(topic, partitions, values));
+        }
+
+        createQueue(topic, topic, partitions);
+        List<MessageConsumer> consumers = new ArrayList<>();
+        for (int partition = 0; partition < partitions; partition++) {
+            consumers.add(connection
+                    .getConsumerContext(stream(topic, partition), topic)
+                    .consume(message -> {
+                        values.accept(message.getData());
+                        message.ack();
+                    }));
+        }
+        return new Pipeline(publisher, () -> {}, () -> {
+            for (MessageConsumer consumer : consumers) {
+                consumer.close();
+            }
         });
     }
 

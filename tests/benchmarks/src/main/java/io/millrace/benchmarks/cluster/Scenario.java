@@ -9,6 +9,18 @@ import java.util.stream.Stream;
  */
 enum Scenario {
     LATENCY("latency", Kind.LATENCY, 1_024, 1),
+    CONSUMER_10("consumer-10", Kind.CONSUMER_DELIVERY, 10),
+    CONSUMER_100("consumer-100", Kind.CONSUMER_DELIVERY, 100),
+    CONSUMER_1000("consumer-1000", Kind.CONSUMER_DELIVERY, 1_000),
+    CONSUMER_10000("consumer-10000", Kind.CONSUMER_DELIVERY, 10_000),
+    CONSUMER_MAX("consumer-max", Kind.CONSUMER_DELIVERY, 0),
+    QUEUE_10("queue-10", Kind.QUEUE_DELIVERY, 10),
+    QUEUE_100("queue-100", Kind.QUEUE_DELIVERY, 100),
+    QUEUE_200("queue-200", Kind.QUEUE_DELIVERY, 200),
+    QUEUE_1000("queue-1000", Kind.QUEUE_DELIVERY, 1_000),
+    QUEUE_10000("queue-10000", Kind.QUEUE_DELIVERY, 10_000),
+    QUEUE_MAX("queue-max", Kind.QUEUE_DELIVERY, 0),
+    QUEUE_ONE_KEY("queue-one-key", Kind.ONE_KEY, 0),
     KIB_1P("1KiB-1p", Kind.THROUGHPUT, 1_024, 1),
     KIB_12P("1KiB-12p", Kind.THROUGHPUT, 1_024, 12),
     KEYED_DELIVERY("keyed-delivery", Kind.KEYED_DELIVERY, 1_024, 100),
@@ -25,6 +37,7 @@ enum Scenario {
     enum Workload {
         WRITES,
         READS,
+        DELIVERY,
         KEYED,
         QUEUES,
         TRANSACTIONS;
@@ -37,7 +50,14 @@ enum Scenario {
 
         /** Returns the default systems. Reads do not depend on flushing, so they omit the flush variants. */
         List<SystemUnderTest> systems() {
-            if (this == QUEUES) {
+            if (this == DELIVERY) {
+                return List.of(
+                        SystemUnderTest.MILLRACE,
+                        SystemUnderTest.MILLRACE_KAFKA,
+                        SystemUnderTest.KAFKA,
+                        SystemUnderTest.NATS_FLUSHED,
+                        SystemUnderTest.NATS);
+            } else if (this == QUEUES) {
                 return List.of(
                         SystemUnderTest.MILLRACE,
                         SystemUnderTest.MILLRACE_KAFKA,
@@ -45,7 +65,7 @@ enum Scenario {
                         SystemUnderTest.NATS);
             }
             return Stream.of(SystemUnderTest.values())
-                    .filter(system -> system.servers != SystemUnderTest.ClusterKind.MILLRACE_BASELINE)
+                    .filter(system -> !system.isBaseline() && system != SystemUnderTest.NATS_FLUSHED)
                     .filter(system -> (this == TRANSACTIONS || this == KEYED)
                             ? system.usesKafkaClient()
                             : this == WRITES || system.isDefault())
@@ -61,6 +81,12 @@ enum Scenario {
         THROUGHPUT(Workload.WRITES),
         /** {@value Driver#PACED_PER_SECOND} evenly paced records per second, without linger. */
         LATENCY(Workload.WRITES),
+        /** The time from a producer without linger to a consumer without a group. */
+        CONSUMER_DELIVERY(Workload.DELIVERY),
+        /** The same for the consumer of a queue, which acknowledges each message. */
+        QUEUE_DELIVERY(Workload.DELIVERY),
+        /** The same with one key for all messages. */
+        ONE_KEY(Workload.DELIVERY),
         /** Maximum throughput with {@value KeyedScenarios#KEYS} keys. */
         KEYED(Workload.KEYED),
         /** {@value KeyedScenarios#DELIVERY_PER_SECOND} keyed records per second, with a consumer waiting for them. */
@@ -98,7 +124,13 @@ enum Scenario {
                 // It differs only in a setting of the topic, which does not apply to acknowledgements.
                 return system != SystemUnderTest.KAFKA_FLUSHED;
             }
-            return work == Workload.WRITES || work == Workload.READS || system.usesKafkaClient();
+            if (this == ONE_KEY) { // The other queues have no key order.
+                return !system.usesKafkaClient() && !system.isNats();
+            }
+            return work == Workload.WRITES
+                    || work == Workload.READS
+                    || work == Workload.DELIVERY
+                    || system.usesKafkaClient();
         }
 
         /**
@@ -138,6 +170,15 @@ enum Scenario {
                             Metric.DISK_BYTES,
                             Metric.DISK_FLUSHES,
                             Metric.WRITE_CALLS);
+                case CONSUMER_DELIVERY, QUEUE_DELIVERY ->
+                    List.of(
+                            Metric.END_TO_END_P50,
+                            Metric.END_TO_END_P99,
+                            Metric.HANDLED_PER_SECOND,
+                            Metric.SERVER_CORES,
+                            Metric.CLIENT_CORES,
+                            Metric.SERVER_RSS);
+                case ONE_KEY -> List.of(Metric.HANDLED_PER_SECOND, Metric.SERVER_CORES);
                 case LATENCY -> List.of(Metric.P50, Metric.P99, Metric.P999, Metric.SERVER_CPU);
                 case READ ->
                     List.of(
@@ -165,7 +206,19 @@ enum Scenario {
     final int recordBytes;
     final int partitions;
 
+    /** See {@link Task#rate}. */
+    final int rate;
+
+    Scenario(String label, Kind kind, int rate) {
+        this(label, kind, DeliveryScenario.MESSAGE_BYTES, DeliveryScenario.PARTITIONS, rate);
+    }
+
     Scenario(String label, Kind kind, int recordBytes, int partitions) {
+        this(label, kind, recordBytes, partitions, 0);
+    }
+
+    Scenario(String label, Kind kind, int recordBytes, int partitions, int rate) {
+        this.rate = rate;
         this.label = label;
         this.kind = kind;
         this.recordBytes = recordBytes;

@@ -8,6 +8,7 @@ import java.util.List;
  * @param topic the topic to create, use and delete
  * @param keepTopic whether the topic stays until a task names another one
  * @param kind the type of scenario
+ * @param rate the messages per second of a {@link DeliveryScenario}, or 0 for as many as possible
  * @param warmUpSeconds the warm-up before the measurement
  * @param seconds the duration of the measurement; ignored by scenarios with a fixed number of records
  * @param megabytes the size of the values to read
@@ -20,6 +21,7 @@ record Task(
         Scenario.Kind kind,
         int recordBytes,
         int partitions,
+        int rate,
         int warmUpSeconds,
         int seconds,
         int megabytes,

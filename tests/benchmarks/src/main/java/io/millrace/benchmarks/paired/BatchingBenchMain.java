@@ -294,7 +294,8 @@ final class BatchingBenchMain extends PairedBench {
     }
 
     private Optional<NatsCluster> startNats() throws Exception {
-        NatsCluster cluster = closeLater(new NatsCluster(newDirectory(), basePort + ServerCluster.PORTS));
+        NatsCluster cluster =
+                closeLater(new NatsCluster(newDirectory(), basePort + ServerCluster.PORTS, /* flushed= */ false));
         Optional<String> problem = cluster.unavailableReason();
         if (problem.isPresent()) {
             BenchMain.log("skipping nats: %s", problem.get());

@@ -12,10 +12,16 @@ import java.util.stream.Stream;
 public final class NatsCluster implements ServerCluster {
     private final Path directory;
     private final int basePort;
+    private final boolean flushed;
     private final ProcessGroup processes = new ProcessGroup();
 
-    /** Creates the cluster without starting it. */
-    public NatsCluster(Path directory, int basePort) {
+    /**
+     * Creates the cluster without starting it.
+     *
+     * @param flushed whether each write is flushed to disk before it is acknowledged
+     */
+    public NatsCluster(Path directory, int basePort, boolean flushed) {
+        this.flushed = flushed;
         this.directory = directory;
         this.basePort = basePort;
     }
@@ -69,13 +75,14 @@ public final class NatsCluster implements ServerCluster {
                 listen: "127.0.0.1:%d"
                 # The default of 64 MB disconnects a client that reads 12 streams at once.
                 max_pending: 1GB
-                jetstream { store_dir: "%s" }
+                jetstream { store_dir: "%s"%s }
                 cluster { name: bench, listen: "127.0.0.1:%d", routes: [%s] }
                 """
                 .formatted(
                         id,
                         basePort + id - 1,
                         directory.resolve("data-" + id),
+                        flushed ? ", sync_interval: always" : "",
                         basePort + COUNT + id - 1,
                         ProcessGroup.addresses(basePort + COUNT, "nats://"));
     }
