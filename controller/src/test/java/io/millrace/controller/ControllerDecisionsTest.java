@@ -506,7 +506,7 @@ class ControllerDecisionsTest {
     @Test
     void onlyTheFirstRegistrationSetsTheFeatureLevel() {
         assertThat(register(cluster(), live(1), Optional.empty(), broker(1)))
-                .isEqualTo(new ControllerResult.Submit(new MetadataCommand.BootstrapFeatureLevel(1, 5, broker(1))));
+                .isEqualTo(new ControllerResult.Submit(new MetadataCommand.BootstrapFeatureLevel(1, 6, broker(1))));
         assertThat(register(cluster(2), live(1), Optional.empty(), broker(1)))
                 .isEqualTo(new ControllerResult.Submit(
                         new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), broker(1))));
@@ -517,7 +517,7 @@ class ControllerDecisionsTest {
         BrokerRegistration broker = Samples.withLevels(1, FeatureRange.SUPPORTED);
 
         assertThat(register(cluster(), live(1), Optional.empty(), broker))
-                .isEqualTo(new ControllerResult.Submit(new MetadataCommand.BootstrapFeatureLevel(1, 5, broker)));
+                .isEqualTo(new ControllerResult.Submit(new MetadataCommand.BootstrapFeatureLevel(1, 6, broker)));
         assertThat(replyOf(register(cluster(2), live(1), Optional.empty(), broker)))
                 .asString()
                 .contains("feature level 1", "run release 2.2.0");

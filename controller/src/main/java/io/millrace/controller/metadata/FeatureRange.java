@@ -22,8 +22,11 @@ public record FeatureRange(int min, int max) {
     /** The level from which a partition's leader can report the timestamps of open transactions. */
     public static final int PRODUCER_TIMESTAMPS_LEVEL = 5;
 
+    /** The level from which a share group can lease several messages of one key together. */
+    public static final int KEY_RUNS_LEVEL = 6;
+
     /** The levels that this build supports. */
-    public static final FeatureRange SUPPORTED = new FeatureRange(4, 5);
+    public static final FeatureRange SUPPORTED = new FeatureRange(4, 6);
 
     /** Returns why a cluster at this level cannot recover partitions, or empty if it can. */
     public static Optional<String> refusalOfRecovery(int level) {

@@ -73,11 +73,11 @@ class CliWithBrokersTest {
 
     @Test
     void featureLevelIsShownAndCannotExceedWhatBrokersSupport() throws Exception {
-        assertThat(cli("cluster features").out()).startsWith("feature level 5\n");
+        assertThat(cli("cluster features").out()).startsWith("feature level 6\n");
         assertThat(cliJson("cluster features --json")).isEqualTo(JSON.readTree(get(1, "/api/v1/features")));
-        assertThat(cli("cluster features upgrade").out()).isEqualTo("the feature level is already 5\n");
-        assertThatThrownBy(() -> client.admin().upgradeFeatures(6))
-                .hasMessageContaining("broker 1 supports levels 4 to 5");
+        assertThat(cli("cluster features upgrade").out()).isEqualTo("the feature level is already 6\n");
+        assertThatThrownBy(() -> client.admin().upgradeFeatures(7))
+                .hasMessageContaining("broker 1 supports levels 4 to 6");
     }
 
     @Test

@@ -44,6 +44,8 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
@@ -80,12 +82,14 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     /** The approximate heap size of a deferred request with its timer, without its fallback response. */
     private static final int WAIT_BYTES = 512;
 
-    /** After an expiry with this many records, the next one waits for their commit, because no tenant pays for them. */
-    private static final int LARGE_EXPIRY_RECORDS = 1_000;
+    /** Akka's timers are late by up to two ticks, so a timer of the JDK waits for this last part of a deadline. */
+    private static final long PRECISE_WAIT_MILLIS = 40;
 
     private record PartitionResponse(PartitionReply reply) implements ReplicaMessage {}
 
     private record MetadataChanged(MetadataView.State state) implements ReplicaMessage {}
+
+    private record DeadlineDue(long atMillis) implements ReplicaMessage {}
 
     private record WaitExpired(Object waitKey) implements ReplicaMessage {}
 
@@ -96,8 +100,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         LOAD,
         NEXT_COMMAND,
         REPORT_STALLED,
-        CHECK_CLOCK,
-        EXPIRE
+        CHECK_CLOCK
     }
 
     /** The address of a response. It does not keep the request's payload in memory. */
@@ -169,7 +172,12 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
 
     private long lastRequestId;
     private long expireAtMillis = Long.MAX_VALUE;
-    private boolean writesLargeExpiry;
+    /**
+     * Whether the records of the last expiry are uncommitted. The next one waits, because no tenant pays for them, and
+     * so that deadlines which are close together share a commit.
+     */
+    private boolean writesExpiry;
+
     private long nextEffectWarningMillis = Long.MIN_VALUE;
     /** The wall clock minus the monotonic clock when the state machine was loaded. */
     private long wallOffsetMillis;
@@ -212,9 +220,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         this.whenReady = whenReady;
         this.replies = context.messageAdapter(PartitionReply.class, PartitionResponse::new);
         this.metadataUpdates = context.messageAdapter(MetadataView.State.class, MetadataChanged::new);
-        this.writes = new WritePipeline(
-                this::write,
-                Math.min(type.writesInFlightMax(), settings.limits().writesInFlightMax()));
+        this.writes = new WritePipeline(this::write, settings.limits().writesInFlightMax());
         this.commands = new CommandQueue(
                 settings.queues(), this::nowMillis, () -> context.getSelf().tell(Timer.NEXT_COMMAND));
         this.metadata = settings.view().state();
@@ -233,7 +239,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
                 .onMessage(EffectEnded.class, message -> guarded(message.handler()))
                 .onMessageEquals(Timer.REPORT_STALLED, () -> guarded(this::reportStalled))
                 .onMessageEquals(Timer.NEXT_COMMAND, () -> guarded(commands::runNext))
-                .onMessageEquals(Timer.EXPIRE, () -> guarded(this::onExpire))
+                .onMessage(DeadlineDue.class, message -> guarded(() -> onDeadline(message.atMillis())))
                 .onMessageEquals(Timer.CHECK_CLOCK, () -> guarded(this::checkClock))
                 .onMessageEquals(Timer.LOAD, () -> guarded(this::load))
                 .onSignal(PostStop.class, stopped -> onStop())
@@ -448,25 +454,36 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         }
     }
 
-    private void onExpire() {
+    private void onDeadline(long atMillis) {
+        if (atMillis != expireAtMillis) {
+            return; // An earlier deadline has replaced this one.
+        }
         expireAtMillis = Long.MAX_VALUE;
         if (serving != null) {
             StateChange<R, P> change = serving.machine().expire(nowMillis());
             apply(serving, change);
-            if (change.records().size() >= LARGE_EXPIRY_RECORDS) {
-                writesLargeExpiry = true;
-                writes.afterOutcome(() -> writesLargeExpiry = false);
+            if (!change.records().isEmpty()) {
+                writesExpiry = true;
+                writes.afterOutcome(() -> writesExpiry = false);
             }
         }
     }
 
     private void scheduleExpiry() {
-        long next = serving == null || writesLargeExpiry
+        long next = serving == null || writesExpiry
                 ? Long.MAX_VALUE
                 : serving.machine().nextDeadlineMillis().orElse(Long.MAX_VALUE);
         if (next < expireAtMillis) {
             expireAtMillis = next;
-            timers.startSingleTimer(Timer.EXPIRE, Duration.ofMillis(Math.max(1, next - nowMillis())));
+            long delayMillis = Math.max(1, next - nowMillis());
+            DeadlineDue due = new DeadlineDue(next);
+            if (delayMillis > PRECISE_WAIT_MILLIS) {
+                timers.startSingleTimer(DeadlineDue.class, due, Duration.ofMillis(delayMillis - PRECISE_WAIT_MILLIS));
+            } else {
+                ActorRef<ReplicaMessage> self = getContext().getSelf();
+                CompletableFuture.delayedExecutor(delayMillis, TimeUnit.MILLISECONDS, Runnable::run)
+                        .execute(() -> self.tell(due));
+            }
         }
     }
 
@@ -628,8 +645,13 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
             entries.forEach(entry -> current.checkpointer().onLogGrown(entry.sizeBytes()));
             writes.append(entries);
         });
-        if (!change.effects().isEmpty()) {
-            writes.afterCommit(0, () -> change.effects().forEach(current.effects()::add), failure -> {});
+        for (Effect effect : change.effects()) {
+            // The result of an effect causes further records, which must not pile up behind a slow disk.
+            if (effect.isReadOnly() && !writes.isBacklogged()) {
+                current.effects().add(effect);
+            } else {
+                writes.afterCommit(0, () -> current.effects().add(effect), failure -> {});
+            }
         }
         for (StateChange.Completion<P> completion : change.completions()) {
             Deferred waiting = removeDeferred(completion.waitKey());

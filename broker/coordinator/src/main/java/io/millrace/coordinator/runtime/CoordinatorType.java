@@ -56,9 +56,4 @@ public interface CoordinatorType<C, R, P extends Message> {
 
     /** Called when the runtime discards a state machine that {@link Loader#finish} has returned. */
     default void onUnloaded(CoordinatorStateMachine<C, R, P> machine) {}
-
-    /** Lowers the runtime's limit on the writes in flight, so that more commands share a commit. */
-    default int writesInFlightMax() {
-        return Integer.MAX_VALUE;
-    }
 }

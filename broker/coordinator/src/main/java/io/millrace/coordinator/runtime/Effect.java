@@ -7,7 +7,7 @@ import java.util.function.LongFunction;
  * Work that a state machine requests outside its own log, such as a write to another partition.
  *
  * <p>The runtime passes it to {@link CoordinatorType#perform} only after the records of its {@link StateChange} and all
- * earlier ones are committed. It retries a failed attempt until the state machine is discarded. Effects are not stored,
+ * earlier ones are committed, unless it {@link #isReadOnly}. It retries a failed attempt until the state machine is discarded. Effects are not stored,
  * so a newly loaded state machine must request the unfinished ones again, and an effect must be safe to repeat.
  */
 public interface Effect {
@@ -32,6 +32,11 @@ public interface Effect {
     /** Describes the record with an index below {@link #recordCount}. All records have the same topic. */
     default Description describe(int index, LongFunction<String> topicNames) {
         throw new IndexOutOfBoundsException(index);
+    }
+
+    /** Returns whether the effect changes nothing, so that it may start before its decision is committed. */
+    default boolean isReadOnly() {
+        return false;
     }
 
     /** Returns whether the effect mostly waits, without memory. It then takes no slot from the others. */

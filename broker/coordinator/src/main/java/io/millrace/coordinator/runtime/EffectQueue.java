@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.function.Consumer;
 
 /**
- * The unfinished effects of one loaded state machine whose records are committed. Retries have their own limits on the
+ * The unfinished effects of one loaded state machine that may start. Retries have their own limits on the
  * attempts in flight, so that failing effects do not delay new ones. The state machine's own limits bound its size. Not
  * thread-safe.
  */

@@ -100,6 +100,11 @@ final class WritePipeline {
         return committedTo;
     }
 
+    /** Returns whether more is uncommitted than one write can take. */
+    boolean isBacklogged() {
+        return pendingBytes > WRITE_BYTES_MAX;
+    }
+
     boolean hasWritesInFlight() {
         return !inFlight.isEmpty();
     }

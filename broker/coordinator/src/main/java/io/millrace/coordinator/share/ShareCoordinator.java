@@ -99,12 +99,6 @@ public final class ShareCoordinator
         return CoordinatorKind.SHARES;
     }
 
-    /** Every scan, lease and settlement is a write, and a commit costs more CPU time than the decision does. */
-    @Override
-    public int writesInFlightMax() {
-        return 1;
-    }
-
     @Override
     public RecordCodec<KeyedRecord<StoredShareRecord>> records() {
         return RECORDS;

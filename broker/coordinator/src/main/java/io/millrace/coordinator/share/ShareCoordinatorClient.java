@@ -20,7 +20,6 @@ import io.millrace.node.routing.PartitionGateway;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.ShareGroupSummary;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -84,30 +83,39 @@ public final class ShareCoordinatorClient {
                 .thenCompose(topic -> send(topic, creating, waitMillis, deadlineMillis));
     }
 
-    /** Leases at most 2,000 messages. After an empty reply, call it again. Waits for at most 2 s. */
+    /** Leases at most 2,000 messages. If there are none, it waits for at most 2 s. */
     public CompletionStage<ShareReply.Acquired> acquire(
-            String group, ShareCommand.Acquire.Builder request, long waitMillis, long deadlineMillis) {
+            String group, ShareCommand.Acquire request, long waitMillis, long deadlineMillis) {
         return send(command(group).setAcquire(request).build(), waitMillis, deadlineMillis)
                 .thenApply(ShareReply::getAcquired);
     }
 
-    /** Returns, for each action, the offsets that the member does not hold. After a failure, some may be applied. */
-    public CompletionStage<List<ShareReply.NotLeased>> settle(
-            String group, String memberId, List<LeaseAction> actions, boolean kafka, long deadlineMillis) {
-        CompletionStage<List<ShareReply.NotLeased>> result = CompletableFuture.completedFuture(new ArrayList<>());
-        for (int i = 0; i < actions.size(); i += ACTIONS_PER_COMMAND) {
+    /**
+     * Applies actions in order. After a failure, some may be applied.
+     *
+     * @param acquire a request that shares the commit of the last actions, and does not wait
+     */
+    public CompletionStage<ShareReply.Settled> settle(
+            String group,
+            String memberId,
+            List<LeaseAction> actions,
+            boolean kafka,
+            Optional<ShareCommand.Acquire> acquire,
+            long deadlineMillis) {
+        CompletionStage<ShareReply.Settled.Builder> result =
+                CompletableFuture.completedFuture(ShareReply.Settled.newBuilder());
+        for (int from = 0; from < actions.size(); from += ACTIONS_PER_COMMAND) {
+            int until = Math.min(actions.size(), from + ACTIONS_PER_COMMAND);
             ShareCommand.Builder command = command(group).setKafka(kafka);
-            command.getSettleBuilder()
-                    .setMemberId(memberId)
-                    .addAllActions(actions.subList(i, Math.min(actions.size(), i + ACTIONS_PER_COMMAND)));
+            command.getSettleBuilder().setMemberId(memberId).addAllActions(actions.subList(from, until));
+            if (until == actions.size()) {
+                acquire.ifPresent(command.getSettleBuilder()::setAcquire);
+            }
             // One command at a time, so that a later action on a message cannot overtake an earlier one.
             result = result.thenCompose(
-                    notLeased -> send(command, deadlineMillis).thenApply(reply -> {
-                        notLeased.addAll(reply.getSettled().getNotLeasedList());
-                        return notLeased;
-                    }));
+                    earlier -> send(command, deadlineMillis).thenApply(reply -> earlier.mergeFrom(reply.getSettled())));
         }
-        return result;
+        return result.thenApply(ShareReply.Settled.Builder::build);
     }
 
     /**

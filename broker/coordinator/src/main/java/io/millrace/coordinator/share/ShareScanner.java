@@ -118,8 +118,8 @@ public final class ShareScanner {
 
     /**
      * Reads from an offset, and continues with further reads while it has found at most half of the wanted records. A
-     * rescan continues until it has passed its last offset. Several reads in one scan are faster than several scans,
-     * because the next scan starts only when the result of this one is committed.
+     * rescan continues until it has passed its last offset. Several reads in one scan are cheaper than several scans,
+     * because each result of a scan is an event and a write.
      */
     private CompletionStage<ShareResult.Scanned> readFrom(
             ShareEffect.Scan scan, TopicMetadata topic, long offset, int recordsMax, int readsMax) {

@@ -29,6 +29,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
@@ -59,6 +60,7 @@ final class ShareSimulation {
         WRITES_DEAD_LETTERS_BEFORE_COMMIT,
         FORGETS_EFFECTS_IN_FAILOVER,
         DOES_NOT_STORE_LEASES,
+        DOES_NOT_STORE_FOLLOWERS,
         DOES_NOT_STORE_RESETS,
         DOES_NOT_STORE_ACKNOWLEDGEMENTS,
         DOES_NOT_STORE_WRITE_NUMBERS,
@@ -134,6 +136,7 @@ final class ShareSimulation {
     int acknowledged;
     int deadLetters;
     int resets;
+    int acknowledgedFollowers;
     private int polls;
     final Set<StoredLaneChunk.Kind> laneKinds = new HashSet<>();
 
@@ -141,6 +144,9 @@ final class ShareSimulation {
     private final Scenario scenario;
     private final boolean ordered;
     private final Map<MessageLocation, List<History>> ranges = new LinkedHashMap<>();
+    /** The ids of each member's requests in flight. */
+    private final Map<String, List<Long>> requestIds = new HashMap<>();
+
     private final long[] starts = new long[2];
     private final Map<Long, Short> epochsByProducer = new HashMap<>();
 
@@ -189,6 +195,8 @@ final class ShareSimulation {
     private boolean isOmitted(StoredShareRecord record) {
         Status status = record.getTransition().getDelivery().getStatus();
         return (bug == Bug.DOES_NOT_STORE_LEASES && status == Status.LEASED)
+                || (bug == Bug.DOES_NOT_STORE_FOLLOWERS
+                        && record.getTransition().getDelivery().getIsFollower())
                 || (bug == Bug.DOES_NOT_STORE_ACKNOWLEDGEMENTS && status == Status.FINISHED)
                 || (bug == Bug.DOES_NOT_STORE_LANE_APPENDS && record.getLanes().getAppendsCount() > 0)
                 || (bug == Bug.DOES_NOT_STORE_LANE_TRIMS && record.getLanes().getTrimsCount() > 0)
@@ -240,6 +248,9 @@ final class ShareSimulation {
                                 reply -> {}));
             }
             acquire(member);
+            if (isNative(member)) {
+                acquire(member);
+            }
         }
         network.runFor(8_000);
         network.heal();
@@ -349,13 +360,32 @@ final class ShareSimulation {
         resets++;
     }
 
+    /** Returns whether a member has two requests in flight, accepts key runs, and acquires with its settlements. */
+    private boolean isNative(String member) {
+        return member.equals("c") && scenario != Scenario.FAILING_TENANTS;
+    }
+
+    private ShareCommand.Acquire newRequest(String member, long session) {
+        return ShareCommands.acquire(GROUP, member, TOPIC, isNative(member) ? 6 : 3, session)
+                .getAcquireBuilder()
+                .setAcceptsKeyRuns(isNative(member))
+                .setRequestId(network.random.nextLong())
+                .addAllRequestsInFlight(requestIds.computeIfAbsent(member, absent -> new ArrayList<>()))
+                .build();
+    }
+
     private void acquire(String member) {
         long sentMillis = network.nowMillis();
         long session = network.random.nextLong();
         boolean disconnects = network.fault(0.05);
-        var command = ShareCommands.acquire(GROUP, member, TOPIC, 3, session).build();
+        ShareCommand.Acquire request = newRequest(member, session);
+        List<Long> inFlight = Objects.requireNonNull(requestIds.get(member));
+        inFlight.add(request.getRequestId());
+        var command =
+                ShareCommand.newBuilder().setGroup(GROUP).setAcquire(request).build();
         network.<ShareReply>call(
                 SimulatedNetwork.Delivery.REPEATED, respond -> coordinator.handle(command, respond), reply -> {
+                    inFlight.remove(Long.valueOf(request.getRequestId()));
                     if (disconnects) { // This must not release the leases of the member's later sessions.
                         network.within(
                                 100,
@@ -364,14 +394,40 @@ final class ShareSimulation {
                                                 .build(),
                                         done -> {}));
                     } else if (reply.isPresent()) {
-                        polls += reply.get().getAcquired().getRunsCount() > 0 ? 1 : 0;
-                        Lease.listOf(reply.get().getAcquired()).forEach(lease -> onDelivery(member, lease, sentMillis));
+                        onAcquired(member, reply.get().getAcquired(), sentMillis);
                     }
                     network.within(30, () -> acquire(member));
                 });
     }
 
-    private void onDelivery(String member, Lease lease, long requestedMillis) {
+    private void onAcquired(String member, ShareReply.Acquired acquired, long requestedMillis) {
+        polls += acquired.getRunsCount() > 0 ? 1 : 0;
+        List<List<Lease>> runs = new ArrayList<>();
+        for (Lease lease : Lease.listOf(acquired)) {
+            onDelivery(lease, requestedMillis);
+            if (!isFollower(lease)) {
+                runs.add(new ArrayList<>());
+            }
+            Iterables.getLast(runs).add(lease);
+        }
+        runs.forEach(run -> handle(member, run));
+    }
+
+    private static boolean isFollower(Lease lease) {
+        return lease.keyRunOffset() != Lease.NO_KEY_RUN
+                && lease.keyRunOffset() != lease.location().offset();
+    }
+
+    /** Returns the earlier messages with the key of a message, if the group orders keys. */
+    private List<History> predecessorsOf(History message) {
+        return logOf(message.location.partition(), message.location.offset())
+                .subList(0, (int) (message.location.offset() % RANGE))
+                .stream()
+                .filter(earlier -> ordered && earlier.key == message.key)
+                .toList();
+    }
+
+    private void onDelivery(Lease lease, long requestedMillis) {
         History message = historyOf(lease.location());
         int count = lease.deliveryCount();
         check(requestedMillis <= message.closedAtMillis, message, "was delivered after it was finished or overtaken");
@@ -381,20 +437,44 @@ final class ShareSimulation {
             message.latestCount = count;
             message.heldUntilMillis = requestedMillis + LEASE_MILLIS;
         }
-        for (History earlier : logOf(
-                        lease.location().partition(), lease.location().offset())
-                .subList(0, (int) (lease.location().offset() % RANGE))) {
-            if (ordered && earlier.key == message.key) {
-                check(earlier.processed || earlier.deadLettered, message, "overtook an earlier message of its key");
-                close(earlier);
-            }
-        }
-        if (!network.fault(0.03)) {
-            network.within(network.fault(0.05) ? 3 * LEASE_MILLIS : 30, () -> settle(member, message, count));
+        if (!isFollower(lease)) {
+            predecessorsOf(message).forEach(this::close);
         }
     }
 
-    private void settle(String member, History message, int count) {
+    /** Handles a message, or the rest of a key run. It does not wait for the results of its settlements. */
+    private void handle(String member, List<Lease> run) {
+        History message = historyOf(run.get(0).location());
+        for (History earlier : predecessorsOf(message)) {
+            check(earlier.processed || earlier.deadLettered, message, "overtook an earlier message of its key");
+        }
+        if (network.fault(0.03)) {
+            return;
+        }
+        List<Lease> rest = run.subList(1, run.size());
+        network.within(network.fault(0.05) ? 3 * LEASE_MILLIS : 30, () -> {
+            if (!settle(member, run.get(0))) {
+                rest.forEach(this::drop);
+            } else if (!rest.isEmpty()) {
+                handle(member, rest);
+            }
+        });
+    }
+
+    /** Forgets the delivery of a follower, which the coordinator may take back without counting it. */
+    private void drop(Lease lease) {
+        History message = historyOf(lease.location());
+        message.deliveryCounts.remove(lease.deliveryCount());
+        if (message.latestCount == lease.deliveryCount()) {
+            message.latestCount--;
+            message.heldUntilMillis = 0;
+        }
+    }
+
+    /** Returns whether the message was processed. */
+    private boolean settle(String member, Lease lease) {
+        History message = historyOf(lease.location());
+        int count = lease.deliveryCount();
         boolean succeeds = message.key != BLOCKED_KEY && !message.poison && network.chance(0.9);
         Action action = succeeds ? Action.ACKNOWLEDGE : network.chance(0.2) ? Action.REJECT : Action.RELEASE;
         message.processed |= succeeds;
@@ -407,18 +487,24 @@ final class ShareSimulation {
         } else if (message.key >= FAILING_KEY_MIN && count == 1) {
             settlement.setAction(Action.RELEASE).setDelayMillis(LONG_BACKOFF_MILLIS);
         }
-        var command = ShareCommands.settle(GROUP, member, settlement)
-                .setKafka(!succeeds && member.equals("a"))
-                .build();
-        network.<ShareReply>callUntilDone(respond -> coordinator.handle(command, respond), reply -> {
+        var command = ShareCommands.settle(GROUP, member, settlement).setKafka(!succeeds && member.equals("a"));
+        if (isNative(member) && network.chance(0.3)) {
+            command.getSettleBuilder().setAcquire(newRequest(member, 0));
+        }
+        long sentMillis = network.nowMillis();
+        network.<ShareReply>callUntilDone(respond -> coordinator.handle(command.build(), respond), reply -> {
             if (succeeds && reply.getSettled().getNotLeased(0).getOffsetsCount() == 0) {
                 check(!message.deadLettered, message, "was acknowledged as a dead letter");
                 check(count == message.latestCount, message, "was acknowledged with an expired lease");
                 message.acknowledged = true;
                 acknowledged++;
+                acknowledgedFollowers += isFollower(lease) ? 1 : 0;
                 close(message);
+                predecessorsOf(message).forEach(this::close);
             }
+            onAcquired(member, reply.getSettled().getAcquired(), sentMillis);
         });
+        return succeeds;
     }
 
     private void perform(Effect effect, Consumer<? super ShareResult> done) {

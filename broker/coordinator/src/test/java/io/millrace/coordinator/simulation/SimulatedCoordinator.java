@@ -108,9 +108,13 @@ public final class SimulatedCoordinator<C, R, P extends Message> {
         }
         Decision.Deferral deferral = decision.deferral().get();
         target.waiting.put(deferral.waitKey(), respond);
-        network.within(
-                2 * SimulatedNetwork.REQUEST_TIMEOUT_MILLIS,
-                () -> complete(target, deferral.waitKey(), decision.reply()));
+        // CoordinatorClient ends a wait before the deadline of its request, so only a fault makes it last longer.
+        network.within(SimulatedNetwork.REQUEST_TIMEOUT_MILLIS * (network.isHealed() ? 8 : 20) / 10, () -> {
+            if (target.waiting.containsKey(deferral.waitKey())) {
+                complete(target, deferral.waitKey(), decision.reply());
+                target.machine.waitEnded(deferral.waitKey());
+            }
+        });
     }
 
     private void complete(Leader target, Object waitKey, P reply) {
@@ -134,7 +138,7 @@ public final class SimulatedCoordinator<C, R, P extends Message> {
         for (Effect effect : change.effects()) {
             afterCommit(
                     target,
-                    bug.startsEffectsBeforeCommit(),
+                    effect.isReadOnly() || bug.startsEffectsBeforeCommit(),
                     () -> effects.accept(effect, result -> onResult(target, result)));
         }
     }

@@ -62,6 +62,10 @@ public final class SimulatedNetwork {
         return choices.get(random.nextInt(choices.size()));
     }
 
+    public boolean isHealed() {
+        return healed;
+    }
+
     public void heal() {
         healed = true;
     }

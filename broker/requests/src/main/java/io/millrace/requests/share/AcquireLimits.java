@@ -9,10 +9,25 @@ import java.util.List;
  * @param bytesMax the limit for the uncompressed records, which the first record may exceed
  * @param waitMillis how long to wait if no message is available
  * @param wholeBatches whether the rest of the last record batch may exceed {@code messagesMax}
+ * @param requestId see {@code ShareCommand.Acquire}
+ * @param requestsInFlight the ids of the consumer's other requests, which this one does not replace
  */
 public record AcquireLimits(
-        List<SharedPartition> partitions, int messagesMax, int bytesMax, long waitMillis, boolean wholeBatches) {
+        List<SharedPartition> partitions,
+        int messagesMax,
+        int bytesMax,
+        long waitMillis,
+        boolean wholeBatches,
+        long requestId,
+        List<Long> requestsInFlight) {
+    /** Creates the limits for a consumer that sends one request at a time. */
+    public AcquireLimits(
+            List<SharedPartition> partitions, int messagesMax, int bytesMax, long waitMillis, boolean wholeBatches) {
+        this(partitions, messagesMax, bytesMax, waitMillis, wholeBatches, 0, List.of());
+    }
+
     public AcquireLimits {
         partitions = List.copyOf(partitions);
+        requestsInFlight = List.copyOf(requestsInFlight);
     }
 }

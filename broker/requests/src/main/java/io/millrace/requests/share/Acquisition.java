@@ -1,6 +1,7 @@
 package io.millrace.requests.share;
 
 import io.millrace.common.dispatch.Tenant;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.TieringRules;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.ShareCommand;
@@ -22,10 +23,14 @@ import io.millrace.protocol.security.Resource;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.request.RequestContext;
 import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -39,7 +44,7 @@ import org.jspecify.annotations.Nullable;
  * without using up a retry.
  */
 final class Acquisition {
-    private static final int BYTES_MAX = 1 << 20;
+    static final int BYTES_MAX = 1 << 20;
 
     /** Lets one fetch cover a few small messages that are not adjacent. */
     private static final int READ_BYTES_MIN = 16 << 10;
@@ -104,10 +109,26 @@ final class Acquisition {
         return result.whenComplete((deliveries, thrown) -> quota.refund(prepaidBytes));
     }
 
+    /**
+     * Returns the command for the coordinator, or empty if the request would have to wait for the quota or for memory.
+     * The caller must pass the reply to {@link #read}.
+     */
+    Optional<ShareCommand.Acquire> commandIfAdmitted() {
+        int bytesMax = advisedBytes(throttle == null ? BYTES_MAX : throttle.bytesPerSecond());
+        if ((throttle != null && !throttle.tryAcquire(0)) || !memory.tryReserve(bytesMax)) {
+            return Optional.empty();
+        }
+        memory.release();
+        return Optional.of(command(bytesMax));
+    }
+
+    private int advisedBytes(long quotaBytes) {
+        return memory.advisedBytes((int) Math.max(1, Math.min(quotaBytes, Math.min(limits.bytesMax(), BYTES_MAX))));
+    }
+
     /** Waits for memory before it leases, so that a client that does not read keeps no messages from the others. */
     private CompletionStage<List<Delivery>> lease(long quotaBytes, long waitMillis) {
-        int bytesMax =
-                memory.advisedBytes((int) Math.max(1, Math.min(quotaBytes, Math.min(limits.bytesMax(), BYTES_MAX))));
+        int bytesMax = advisedBytes(quotaBytes);
         return memory.tryReserve(bytesMax)
                 ? acquire(bytesMax, waitMillis)
                 : awaitMemory(bytesMax, Long.MAX_VALUE).thenComposeAsync(reserved -> acquire(bytesMax, 0), executor);
@@ -126,24 +147,35 @@ final class Acquisition {
 
     private CompletionStage<List<Delivery>> acquire(int bytesMax, long waitMillis) {
         memory.release(); // only the available size is needed before the wait
+        return backend.coordinators(caller)
+                .acquire(member.group(), command(bytesMax), waitMillis, deadlineMillis)
+                .thenCompose(this::read);
+    }
+
+    private ShareCommand.Acquire command(int bytesMax) {
         var request = ShareCommand.Acquire.newBuilder()
                 .setMemberId(member.memberId())
                 .addAllTopicIds(topicNames.keySet())
                 .setMessagesMax(limits.messagesMax())
                 .setBytesMax(bytesMax)
                 .setWholeBatches(limits.wholeBatches())
-                .setSessionId(member.sessionId());
+                .setSessionId(member.sessionId())
+                .setRequestId(limits.requestId())
+                .addAllRequestsInFlight(limits.requestsInFlight())
+                .setAcceptsKeyRuns(member.acceptsKeyRuns()
+                        && backend.topics().metadata().featureLevel() >= FeatureRange.KEY_RUNS_LEVEL);
         limits.partitions().stream()
                 .map(SharedPartition::key)
                 .distinct()
                 .forEach(key -> request.addPartitions(CommonMessages.encode(key)));
-        return backend.coordinators(caller)
-                .acquire(member.group(), request, waitMillis, deadlineMillis)
-                .thenCompose(acquired ->
-                        acquired.getRunsCount() == 0 ? CompletableFuture.completedFuture(List.of()) : read(acquired));
+        return request.build();
     }
 
-    private CompletionStage<List<Delivery>> read(ShareReply.Acquired acquired) {
+    /** Reads the records of new leases. */
+    CompletionStage<List<Delivery>> read(ShareReply.Acquired acquired) {
+        if (acquired.getRunsCount() == 0) {
+            return CompletableFuture.completedFuture(List.of());
+        }
         int bytesMax = Math.max(READ_BYTES_MIN, acquired.getSizeBytes());
         List<Lease> leases = Lease.listOf(acquired);
         // A lease that expired during a slow download would use up a retry.
@@ -205,28 +237,38 @@ final class Acquisition {
     }
 
     /**
-     * Groups the records by partition, and ends the leases without a record. A message is lost only if its partition
+     * Groups the records by partition and key run, and ends the leases without a record. A message is lost only if its partition
      * has confirmed that the record is gone. Any other message is delivered later.
      */
     private List<Delivery> deliveries(List<Lease> leases, int leaseMillis, List<MessageReader.Outcome> records) {
-        List<Delivery> deliveries = new ArrayList<>();
-        Delivery current = null;
+        record Source(PartitionKey partition, long keyRunOffset) {}
+
+        Map<Source, Delivery> bySource = new LinkedHashMap<>();
+        Set<Source> brokenRuns = new HashSet<>();
         List<Lease> unread = new ArrayList<>();
         List<Lease> lost = new ArrayList<>();
         for (int i = 0; i < leases.size(); i++) {
             Lease lease = leases.get(i);
-            if (records.get(i) instanceof MessageReader.Missing) {
-                (records.get(i) == MessageReader.Missing.DELETED ? lost : unread).add(lease);
-                continue;
+            Source source = new Source(lease.location().partition(), lease.keyRunOffset());
+            if (brokenRuns.contains(source)) {
+                continue; // The coordinator takes it back together with the unread message before it.
+            } else if (records.get(i) == MessageReader.Missing.DELETED) {
+                lost.add(lease);
+            } else if (records.get(i) == MessageReader.Missing.UNREAD) {
+                unread.add(lease);
+                if (lease.keyRunOffset() != Lease.NO_KEY_RUN) {
+                    brokenRuns.add(source);
+                }
+            } else {
+                Delivery delivery = bySource.computeIfAbsent(
+                        source,
+                        absent -> new Delivery(
+                                targetOf(source.partition()), new ArrayList<>(), new ArrayList<>(), leaseMillis));
+                delivery.leases().add(lease);
+                delivery.contents().add(records.get(i));
             }
-            PartitionKey partition = lease.location().partition();
-            if (current == null || !current.partition().key().equals(partition)) {
-                current = new Delivery(targetOf(partition), new ArrayList<>(), new ArrayList<>(), leaseMillis);
-                deliveries.add(current);
-            }
-            current.leases().add(lease);
-            current.contents().add(records.get(i));
         }
+        List<Delivery> deliveries = List.copyOf(bySource.values());
         deliveries.forEach(it -> backend.metrics()
                 .onDelivered(it.partition().topic(), it.leases().size(), sizeOf(it.contents())));
         endLeases(backend, member, caller, lost, Action.LOST, Map.of());
@@ -289,6 +331,6 @@ final class Acquisition {
         long deadline = backend.nowMillis().getAsLong()
                 + backend.timeouts().defaultTimeout().toMillis();
         var unused = backend.coordinators(caller)
-                .settle(member.group(), member.memberId(), actions, /* kafka= */ false, deadline);
+                .settle(member.group(), member.memberId(), actions, /* kafka= */ false, Optional.empty(), deadline);
     }
 }

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Leased messages of one partition.
+ * Leased messages of one partition. Either all of them form one key run, or none is in one.
  *
  * @param leases at least one, in ascending order of offsets
  * @param contents for each lease, its record. A Kafka consumer can get the stored batch instead.
@@ -17,6 +17,10 @@ public record Delivery(
 
     /** Consecutive offsets, including the last one, with the same delivery count. */
     public record Run(long firstOffset, long lastOffset, int deliveryCount) {}
+
+    boolean isKeyRun() {
+        return leases.get(0).keyRunOffset() != Lease.NO_KEY_RUN;
+    }
 
     /** Returns the leases as runs, in ascending order. */
     public List<Run> runs() {

@@ -28,17 +28,19 @@ import io.millrace.requests.memory.StateAllowance;
 import io.millrace.requests.request.RequestContext;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The stream stage of one {@code Receive} call. It has at most one heartbeat, one acquisition and one batch of
- * settlements in flight. It acquires messages only while the client has credits and reads its responses. It outlives a
- * broken stream until it has returned the messages that it could not send.
+ * The stream stage of one {@code Receive} call. It has at most one heartbeat and one batch of settlements in flight,
+ * and the acquisitions of its {@link AcquisitionWindow}. It acquires messages only while the client has credits and
+ * reads its responses. It outlives a broken stream until it has returned the messages that it could not send.
  */
 final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveResponse>> {
     /** The resolution of heartbeats and retry delays. */
@@ -49,9 +51,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
     /** How long a stream may last without a subscription, or with failing heartbeats. */
     private static final int TIMEOUT_TICKS = 60;
 
-    private static final long ACQUIRE_WAIT_MILLIS = 2_000;
     private static final long REQUEST_TIMEOUT_MILLIS = 10_000;
-    private static final int CREDITS_MAX = 1_000_000;
 
     private final Inlet<ReceiveRequest> in = Inlet.create("requests");
     private final Outlet<ReceiveResponse> out = Outlet.create("responses");
@@ -112,31 +112,29 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
             advance();
         });
 
-        /** The memory of the messages that are being acquired, are unsent, or were in the latest response. */
-        private final ResponseMemoryPool.Reservation reservation = memory.newReservation();
+        /** Its messages are either sent or returned. */
+        private final AcquisitionWindow window =
+                new AcquisitionWindow(() -> ThreadLocalRandom.current().nextLong());
+
+        /** The memory of the messages in the latest response. */
+        private ResponseMemoryPool.@Nullable Reservation sentMemory;
 
         /** Null until the client has subscribed. */
         private @Nullable ShareSubscriber subscriber;
 
         private Phase phase = Phase.JOINING;
 
-        /** Leased messages that the client has not seen. They are either sent or returned. */
-        private List<Delivery> unsent = List.of();
-
-        /** At least the number of messages that are unsent or being acquired. */
-        private int credits;
-
-        /** The serialized size of all records that were sent. */
-        private long sentBytes;
-
-        private long totalBytesLimit = Long.MAX_VALUE;
-
         private boolean heartbeatInFlight;
-        private boolean acquireInFlight;
         private long ticks;
         private long lastHeartbeatTick;
         private long nextHeartbeatTick;
         private long nextAcquireTick;
+
+        /**
+         * Whether messages have waited for an older acquisition until a tick. That one may be waiting at the
+         * coordinator, for example after a failover has changed their order, and their leases must not expire meanwhile.
+         */
+        private boolean isOverdue;
 
         Logic() {
             super(shape);
@@ -174,12 +172,15 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
                             + StateAllowance.heapBytesOf(given.getTopicsList()));
                     String id =
                             given.getMemberId().isEmpty() ? UUID.randomUUID().toString() : given.getMemberId();
-                    subscriber = new ShareSubscriber(given.getGroup(), id, given.getClientId(), given.getTopicsList());
+                    subscriber = new ShareSubscriber(
+                            given.getGroup(),
+                            id,
+                            given.getClientId(),
+                            given.getTopicsList(),
+                            0,
+                            given.getAcceptsKeyRuns());
                 }
-                credits = (int) Math.min(CREDITS_MAX, credits + Integer.toUnsignedLong(request.getCredits()));
-                if (request.hasTotalBytesLimit()) {
-                    totalBytesLimit = request.getTotalBytesLimit();
-                }
+                window.onRequest(request);
                 settlements.add(request);
             } catch (ApiException e) {
                 abort(e);
@@ -203,8 +204,9 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
 
         @Override
         public void onPull() {
-            if (!acquireInFlight && unsent.isEmpty()) {
-                reservation.release(); // demand shows that the previous response was sent
+            if (sentMemory != null) {
+                sentMemory.release(); // demand shows that the previous response was sent
+                sentMemory = null;
             }
             advance();
         }
@@ -218,6 +220,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
         @Override
         public void onTimer(Object key) {
             ticks++;
+            isOverdue = window.hasUnsent();
             if (subscriber == null && ticks >= TIMEOUT_TICKS) {
                 abort(invalidSubscription(
                         "did not arrive within " + TICK.toMillis() * TIMEOUT_TICKS + " ms; send it first"));
@@ -245,12 +248,15 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
         /** Does whatever the current state allows. Every event ends with it. */
         private void advance() {
             ShareSubscriber member = subscriber;
-            if (member != null && isClosed(in) && !unsent.isEmpty()) {
-                shares.returnUnsent(member, unsent, caller);
-                unsent = List.of();
+            while (member != null && isClosed(in) && window.hasUnsent()) {
+                AcquisitionWindow.Slot unsent =
+                        window.poll(/* inOrder= */ false).orElseThrow();
+                shares.returnUnsent(member, unsent.deliveries(), caller);
+                unsent.memory.release();
             }
+
             if (isClosed(out)) {
-                if (!acquireInFlight) {
+                if (window.isEmpty()) {
                     completeStage();
                 }
             } else if (member != null) {
@@ -267,21 +273,28 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
         }
 
         private void respond(ShareSubscriber member) {
-            if (!isAvailable(out) || (phase != Phase.JOINED && unsent.isEmpty() && !settlements.hasResults())) {
+            if (!isAvailable(out)) {
                 return;
             }
+            Optional<AcquisitionWindow.Slot> acquired = window.poll(/* inOrder= */ !isOverdue);
+            isOverdue &= window.hasUnsent();
+            if (phase != Phase.JOINED && acquired.isEmpty() && !settlements.hasResults()) {
+                return;
+            }
+
             ReceiveResponse.Builder response = ReceiveResponse.newBuilder().addAllResults(settlements.takeResults());
             if (phase == Phase.JOINED) {
                 response.setSubscribed(QueueSubscribed.newBuilder().setMemberId(member.memberId()));
                 phase = Phase.ACTIVE;
             }
-            for (Delivery delivery : unsent) {
-                LeasedMessages messages = ShareConversions.toProto(delivery);
-                response.addMessages(messages);
-                messages.getRecordsList().forEach(record -> sentBytes += record.getSerializedSize());
-                credits -= delivery.leases().size();
-            }
-            unsent = List.of();
+            acquired.ifPresent(slot -> {
+                for (Delivery delivery : slot.deliveries()) {
+                    LeasedMessages messages = ShareConversions.toProto(delivery);
+                    response.addMessages(messages);
+                    messages.getRecordsList().forEach(record -> window.onSent(record.getSerializedSize()));
+                }
+                sentMemory = slot.memory;
+            });
             push(out, response.build());
         }
 
@@ -294,15 +307,13 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
             }
             List<Settlement> batch = settlements.nextBatch();
             if (!batch.isEmpty()) {
-                send(
-                        () -> shares.settle(member.group(), member.memberId(), batch, /* kafka= */ false, caller),
-                        settlements::complete,
-                        this::abort);
+                settle(member, batch);
             }
+
             if (!isClosed(in)) {
-                boolean hasCapacity = credits > 0 && sentBytes < totalBytesLimit;
-                if (hasCapacity && isAvailable(out) && !acquireInFlight && ticks >= nextAcquireTick) {
-                    acquire(member);
+                for (var limits = nextLimits(member); limits.isPresent(); limits = nextLimits(member)) {
+                    AcquisitionWindow.Slot slot = window.add(limits.get(), memory.newReservation());
+                    acquire(slot, () -> shares.acquire(member, slot.limits, caller, slot.memory));
                 }
             } else if (settlements.isSettled() && !heartbeatInFlight) {
                 // Leaving earlier would return the leases that are being settled, or let a late heartbeat rejoin.
@@ -338,19 +349,46 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
                     });
         }
 
-        private void acquire(ShareSubscriber member) {
-            acquireInFlight = true;
-            int bytesMax = (int) Math.min(Integer.MAX_VALUE, totalBytesLimit - sentBytes);
-            AcquireLimits limits =
-                    new AcquireLimits(List.of(), credits, bytesMax, ACQUIRE_WAIT_MILLIS, /* wholeBatches= */ false);
+        private Optional<AcquireLimits> nextLimits(ShareSubscriber member) {
+            boolean mayAcquire = !isClosed(in) && isAvailable(out) && ticks >= nextAcquireTick;
+            return mayAcquire
+                    ? window.nextLimits().filter(limits -> window.isEmpty() || !shares.isThrottled(member, caller))
+                    : Optional.empty();
+        }
+
+        /**
+         * Sends settlements together with the next acquisition, so that a job takes one commit. If a request is already
+         * waiting, the coordinator serves that one in the commit of the settlements.
+         */
+        private void settle(ShareSubscriber member, List<Settlement> batch) {
+            Optional<AcquireLimits> limits = window.isEmpty() ? nextLimits(member) : Optional.empty();
+            if (limits.isEmpty()) {
+                send(
+                        () -> shares.settle(member.group(), member.memberId(), batch, /* kafka= */ false, caller),
+                        settlements::complete,
+                        this::abort);
+                return;
+            }
+
+            AcquisitionWindow.Slot slot = window.add(limits.get(), memory.newReservation());
+            CompletionStage<ShareApi.Exchange> exchange = CompletableFuture.completedFuture(shares)
+                    .thenApply(api ->
+                            api.settleAndAcquire(member, batch, /* kafka= */ false, slot.limits, caller, slot.memory));
+            send(() -> exchange.thenCompose(ShareApi.Exchange::settled), settlements::complete, this::abort);
+            acquire(slot, () -> exchange.thenCompose(ShareApi.Exchange::acquired));
+        }
+
+        private void acquire(AcquisitionWindow.Slot slot, Supplier<CompletionStage<List<Delivery>>> request) {
             send(
-                    () -> shares.acquire(member, limits, caller, reservation),
+                    request,
                     deliveries -> {
-                        acquireInFlight = false;
-                        unsent = deliveries;
+                        window.complete(slot, deliveries);
+                        if (deliveries.isEmpty()) {
+                            slot.memory.release();
+                        }
                     },
                     thrown -> {
-                        acquireInFlight = false;
+                        window.complete(slot, List.of());
                         nextAcquireTick = ticks + 1;
                         nextHeartbeatTick = ticks; // the coordinator may have changed
                         abortUnlessTransient(thrown);

@@ -58,6 +58,14 @@ public final class ShareApi {
     /** Where a Kafka consumer runs. The rack is empty if it has none. */
     public record KafkaClient(String host, String rack) {}
 
+    /**
+     * The results of {@link #settleAndAcquire}.
+     *
+     * @param settled as from {@link #settle}
+     * @param acquired as from {@link #acquire}
+     */
+    public record Exchange(CompletionStage<List<SettlementError>> settled, CompletionStage<List<Delivery>> acquired) {}
+
     private final ShareBackend backend;
 
     ShareApi(ShareBackend backend) {
@@ -115,9 +123,49 @@ public final class ShareApi {
             AcquireLimits limits,
             RequestContext caller,
             ResponseMemoryPool.Reservation memory) {
+        return memory.releaseOnFailure(newAcquisition(member, limits, caller, memory)::start);
+    }
+
+    private Acquisition newAcquisition(
+            ShareSubscriber member,
+            AcquireLimits limits,
+            RequestContext caller,
+            ResponseMemoryPool.Reservation memory) {
         List<TopicMetadata> topics = existingTopics(member, caller);
         backend.access().requireWritable(caller);
-        return memory.releaseOnFailure(new Acquisition(backend, member, topics, limits, caller, memory)::start);
+        return new Acquisition(backend, member, topics, limits, caller, memory);
+    }
+
+    /** Returns whether a consumer has a fetch quota. Several acquisitions at once would compete for it. */
+    boolean isThrottled(ShareSubscriber member, RequestContext caller) {
+        return backend.fetchQuota().of(caller.principal(), member.clientId()) != null;
+    }
+
+    /**
+     * Applies settlements, and leases messages in the same commit. It throws as {@link #settle} does. Nothing may delay
+     * or fail the settlements, so it acquires nothing if {@link #acquire} would have to wait or would be refused.
+     */
+    public Exchange settleAndAcquire(
+            ShareSubscriber member,
+            List<Settlement> settlements,
+            boolean kafka,
+            AcquireLimits limits,
+            RequestContext caller,
+            ResponseMemoryPool.Reservation memory) {
+        Acquisition acquisition;
+        try {
+            acquisition = newAcquisition(member, limits, caller, memory);
+        } catch (ApiException refused) {
+            return new Exchange(
+                    settle(member.group(), member.memberId(), settlements, kafka, caller),
+                    CompletableFuture.completedFuture(List.of()));
+        }
+
+        CompletionStage<Settled> settled =
+                settle(member.group(), member.memberId(), settlements, kafka, acquisition.commandIfAdmitted(), caller);
+        return new Exchange(
+                settled.thenApply(Settled::errors),
+                memory.releaseOnFailure(() -> settled.thenCompose(it -> acquisition.read(it.acquired()))));
     }
 
     /**
@@ -144,6 +192,19 @@ public final class ShareApi {
      */
     public CompletionStage<List<SettlementError>> settle(
             String group, String memberId, List<Settlement> settlements, boolean kafka, RequestContext caller) {
+        return settle(group, memberId, settlements, kafka, Optional.empty(), caller)
+                .thenApply(Settled::errors);
+    }
+
+    private record Settled(List<SettlementError> errors, ShareReply.Acquired acquired) {}
+
+    private CompletionStage<Settled> settle(
+            String group,
+            String memberId,
+            List<Settlement> settlements,
+            boolean kafka,
+            Optional<ShareCommand.Acquire> acquire,
+            RequestContext caller) {
         requireMember(group, memberId, caller);
         check(
                 settlements.stream().mapToLong(Settlement::getOffsetsCount).sum() <= OFFSETS_MAX,
@@ -164,19 +225,20 @@ public final class ShareApi {
             }
         }
         return backend.writer(caller)
-                .settle(group, memberId, actions, kafka, backend.deadline(caller))
-                .handle((notLeased, thrown) -> {
+                .settle(group, memberId, actions, kafka, acquire, backend.deadline(caller))
+                .handle((reply, thrown) -> {
                     ApiError error = thrown == null ? new GroupError.LeaseExpired(group) : expected(thrown);
                     for (int i = 0; i < actions.size(); i++) {
                         List<Long> failed = thrown == null
-                                ? notLeased.get(i).getOffsetsList()
+                                ? reply.getNotLeased(i).getOffsetsList()
                                 : actions.get(i).getOffsetsList();
                         if (!failed.isEmpty()) {
                             errors.add(new SettlementError(indexes.get(i), failed, error));
                         }
                     }
                     errors.sort(Comparator.comparingInt(SettlementError::index));
-                    return errors;
+                    return new Settled(
+                            errors, thrown == null ? reply.getAcquired() : ShareReply.Acquired.getDefaultInstance());
                 });
     }
 

@@ -27,7 +27,8 @@ final class ShareConversions {
                 .setTopic(delivery.partition().topic())
                 .setTopicId(delivery.partition().topicId())
                 .setPartition(delivery.partition().partition())
-                .setLeaseMillis(delivery.leaseMillis());
+                .setLeaseMillis(delivery.leaseMillis())
+                .setIsKeyRun(delivery.isKeyRun());
         delivery.leases().forEach(lease -> messages.addDeliveryCounts(lease.deliveryCount()));
         delivery.contents().forEach(content -> messages.addRecords(toRecord(((MessageReader.Found) content).record())));
         return messages.build();

@@ -9,7 +9,7 @@ import java.time.Duration;
  * @param workers the number of handler threads; at least 1. Default: 1
  * @param prefetch how many messages to fetch before the application asks for them; at least 0. Prefetching increases
  *     throughput, but withholds messages from other members. An urgent message cannot overtake prefetched messages. The
- *     queue consumers of a client share 16 MiB equally, plus one message each. After another consumer opens, the earlier
+ *     queue consumers of a client share 16 MiB equally, plus up to four messages each. After another consumer opens, the earlier
  *     ones can exceed their share until they have processed their prefetched messages. Default: 0
  * @param inFlightMax the maximum number of leased messages; at least 1. A message counts until the broker confirms that
  *     it is settled. Default: 1,000
@@ -17,12 +17,21 @@ import java.time.Duration;
  *     this long, and then releases the message. Default: 5 minutes
  * @param shutdownTimeout how long {@link QueueConsumer#close()} may take; not negative. Running handlers are
  *     interrupted after two thirds of it. Closing the client uses the client's timeout instead. Default: 30 seconds
+ * @param keyRuns whether a group with {@code ordering=key} may lease several messages of one key at once. That takes a
+ *     prefetch, and is much faster if few keys have many messages. The application still gets each message only after it
+ *     has acknowledged the previous one, but before the broker has confirmed that. After a crash, several messages of a
+ *     key can therefore be delivered again, in their order. Default: false
  */
 public record QueueSettings(
-        int workers, int prefetch, int inFlightMax, Duration processingTimeout, Duration shutdownTimeout) {
+        int workers,
+        int prefetch,
+        int inFlightMax,
+        Duration processingTimeout,
+        Duration shutdownTimeout,
+        boolean keyRuns) {
     /** The default settings. */
     public static final QueueSettings DEFAULT =
-            new QueueSettings(1, 0, 1000, Duration.ofMinutes(5), Duration.ofSeconds(30));
+            new QueueSettings(1, 0, 1000, Duration.ofMinutes(5), Duration.ofSeconds(30), false);
 
     /**
      * Creates validated settings.
@@ -32,6 +41,7 @@ public record QueueSettings(
      * @param inFlightMax the maximum number of leased messages
      * @param processingTimeout how long the application may hold a message
      * @param shutdownTimeout how long closing may take
+     * @param keyRuns whether the group may lease several messages of one key at once
      * @throws IllegalArgumentException if a value is out of range
      */
     public QueueSettings {
@@ -51,7 +61,7 @@ public record QueueSettings(
      * @return the modified copy
      */
     public QueueSettings withWorkers(int newWorkers) {
-        return new QueueSettings(newWorkers, prefetch, inFlightMax, processingTimeout, shutdownTimeout);
+        return new QueueSettings(newWorkers, prefetch, inFlightMax, processingTimeout, shutdownTimeout, keyRuns);
     }
 
     /**
@@ -61,7 +71,7 @@ public record QueueSettings(
      * @return the modified copy
      */
     public QueueSettings withPrefetch(int newPrefetch) {
-        return new QueueSettings(workers, newPrefetch, inFlightMax, processingTimeout, shutdownTimeout);
+        return new QueueSettings(workers, newPrefetch, inFlightMax, processingTimeout, shutdownTimeout, keyRuns);
     }
 
     /**
@@ -71,7 +81,7 @@ public record QueueSettings(
      * @return the modified copy
      */
     public QueueSettings withInFlightMax(int newInFlightMax) {
-        return new QueueSettings(workers, prefetch, newInFlightMax, processingTimeout, shutdownTimeout);
+        return new QueueSettings(workers, prefetch, newInFlightMax, processingTimeout, shutdownTimeout, keyRuns);
     }
 
     /**
@@ -81,7 +91,7 @@ public record QueueSettings(
      * @return the modified copy
      */
     public QueueSettings withProcessingTimeout(Duration newProcessingTimeout) {
-        return new QueueSettings(workers, prefetch, inFlightMax, newProcessingTimeout, shutdownTimeout);
+        return new QueueSettings(workers, prefetch, inFlightMax, newProcessingTimeout, shutdownTimeout, keyRuns);
     }
 
     /**
@@ -91,7 +101,17 @@ public record QueueSettings(
      * @return the modified copy
      */
     public QueueSettings withShutdownTimeout(Duration newShutdownTimeout) {
-        return new QueueSettings(workers, prefetch, inFlightMax, processingTimeout, newShutdownTimeout);
+        return new QueueSettings(workers, prefetch, inFlightMax, processingTimeout, newShutdownTimeout, keyRuns);
+    }
+
+    /**
+     * Returns a copy with a different value of {@link #keyRuns}.
+     *
+     * @param newKeyRuns whether the group may lease several messages of one key at once
+     * @return the modified copy
+     */
+    public QueueSettings withKeyRuns(boolean newKeyRuns) {
+        return new QueueSettings(workers, prefetch, inFlightMax, processingTimeout, shutdownTimeout, newKeyRuns);
     }
 
     private static void require(boolean valid, String name, Object value, String rule) {

@@ -1,7 +1,6 @@
 package io.millrace.cluster.disk;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.abort;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.producer.Producer;
@@ -9,12 +8,10 @@ import io.millrace.client.producer.ProducerRecord;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.protocol.Bytes;
 import io.millrace.testing.Await;
-import io.millrace.testing.Checkout;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -42,8 +39,7 @@ class SoleReplicaFaultTest {
     @Test
     @EnabledOnOs(OS.LINUX)
     void partitionsAndMetadataRecoverFromFsyncErrors() throws Exception {
-        Path failing = directory.resolve("failing");
-        cluster.addEnvironment(Map.of("LD_PRELOAD", compileLibrary(), "FAIL_FSYNC_FILE", failing.toString()));
+        Path failing = FaultyFsync.install(cluster, directory).failing();
         cluster.startAll();
         try (MillraceClient client = cluster.client();
                 Producer producer = client.newProducer()) {
@@ -106,17 +102,5 @@ class SoleReplicaFaultTest {
         Await.untilAsserted(() -> assertThat(
                         cluster.get(1, "/api/v1/health").map(HttpResponse::body).orElse(""))
                 .contains(text));
-    }
-
-    private String compileLibrary() throws InterruptedException {
-        String library = directory.resolve("failing-fsync.so").toString();
-        Path source = Checkout.ROOT.resolve("tests/cluster/src/test/resources/failing-fsync.c");
-        try {
-            Process compiler = new ProcessBuilder("cc", "-shared", "-fPIC", "-o", library, source.toString()).start();
-            assertThat(ProcessCluster.awaitExit(compiler)).isZero();
-            return library;
-        } catch (IOException e) {
-            return abort("This test needs a C compiler. StorageFaultTest covers fsync errors on a simulated disk.");
-        }
     }
 }

@@ -64,7 +64,7 @@ final class RollingUpgrade {
             cluster.useSchemasAndTiering(Load.topic());
             cluster.expect(0, "urgent", SET_PRIORITY);
             upgradeTwice(load);
-            cluster.expect(0, "the feature level is now 5", "cluster features upgrade");
+            cluster.expect(0, "the feature level is now 6", "cluster features upgrade");
             checkPriorities();
 
             transfers.stopFaultsAndInput();

@@ -4,9 +4,14 @@ import io.millrace.coordinator.share.state.FlowIndex.Flow;
 import io.millrace.coordinator.share.state.FlowIndex.Level;
 import io.millrace.coordinator.share.state.FlowIndex.ReadAhead;
 import io.millrace.protocol.PartitionKey;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.Iterator;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Queue;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
@@ -227,10 +232,42 @@ final class FairScheduler {
             yields = walk.yields();
         }
         index.hasJustIsolated &= batch.isEmpty();
+        if (batch.acceptsKeyRuns()) {
+            addFollowers(batch);
+        }
         // take() has counted these messages as leased, to enforce fairness.max.leases within the batch. Undo that,
         // because the caller's transition to LEASED counts them again.
         batch.chosen.forEach(message -> index.countLease(message, -1));
         batch.duplicates.forEach(message -> index.countLease(message, -1));
+        batch.keyRuns.forEach(run -> run.subList(1, run.size()).forEach(message -> index.countLease(message, -1)));
+    }
+
+    /**
+     * Fills the rest of a batch with later messages of its keys, one for each key in turn. All deliverable messages
+     * have come first, because those can be handled in parallel.
+     */
+    private void addFollowers(LeaseBatch batch) {
+        record OpenRun(List<MessageRange> messages, Iterator<MessageRange> later) {}
+
+        Queue<OpenRun> open = new ArrayDeque<>();
+        for (MessageRange first : batch.isFull() ? List.<MessageRange>of() : batch.chosen) {
+            if (KeyRuns.mayStartWith(first)) {
+                open.add(new OpenRun(new ArrayList<>(List.of(first)), batch.laterWithKeyOf(first)));
+            }
+        }
+        while (!open.isEmpty() && !batch.isFull()) {
+            OpenRun run = open.remove();
+            MessageRange next = run.later().hasNext() ? run.later().next() : null;
+            if (next != null
+                    && KeyRuns.mayFollow(run.messages().get(run.messages().size() - 1), next)
+                    && readable.test(next)
+                    && index.freeLeases(FlowIndex.readAheadOf(next).flow) > 0
+                    && batch.addFollower(run.messages(), next)) {
+                index.countLease(next, 1);
+                charge(FlowIndex.readAheadOf(next), 1);
+                open.add(run);
+            }
+        }
     }
 
     /**

@@ -7,6 +7,7 @@ import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -20,7 +21,11 @@ final class LeaseBatch {
      */
     private static final int RETRY_BATCH_MAX = 20;
 
+    /** The messages without the followers of key runs. */
     final List<MessageRange> chosen = new ArrayList<>();
+
+    /** Each run has a chosen message and at least one follower. See {@link KeyRuns}. */
+    final List<List<MessageRange>> keyRuns = new ArrayList<>();
     /**
      * The messages that cannot be leased yet, because their offset is already leased. A redriven dead letter has the
      * offset of its original. A settlement names a message only by its offset, so it could not distinguish the two.
@@ -103,6 +108,35 @@ final class LeaseBatch {
         counts.merge(added.partition(), count, Integer::sum);
         (mayHaveDuplicates && isDuplicate(added) ? duplicates : chosen).add(added);
         return added;
+    }
+
+    /** Returns whether the batch may have key runs. A settlement could not distinguish them from redriven messages. */
+    boolean acceptsKeyRuns() {
+        return request.getAcceptsKeyRuns()
+                && state.settings.keyOrdered()
+                && !isProbe
+                && state.index().redrivenCount == 0;
+    }
+
+    /** Returns the messages after a chosen one that have its key, oldest first. */
+    Iterator<MessageRange> laterWithKeyOf(MessageRange first) {
+        Iterator<MessageRange> later =
+                state.index().withKey(first.stored.getKeyHash()).iterator();
+        later.next();
+        return later;
+    }
+
+    /** Adds a follower to the run that starts with a chosen message, and returns false if it does not fit. */
+    boolean addFollower(List<MessageRange> run, MessageRange follower) {
+        if (add(follower, 1) == null) {
+            return false;
+        }
+        chosen.remove(chosen.size() - 1);
+        run.add(follower);
+        if (run.size() == 2) {
+            keyRuns.add(run);
+        }
+        return true;
     }
 
     /**

@@ -14,15 +14,14 @@ import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.StateChange;
+import io.millrace.coordinator.share.state.LeaseRequest.Selection;
 import io.millrace.coordinator.share.state.ShareEffect.Outcome;
-import io.millrace.node.capacity.StateBytes;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -31,7 +30,6 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 
 /**
@@ -50,10 +48,9 @@ import java.util.function.Predicate;
  */
 final class LeaseManager {
     static final long WAIT_MILLIS_MAX = 2_000;
-    private static final int WAITS_PER_KEY_MAX = 4;
+    /** Bounds the work of one expiry. */
+    private static final int EXPIRIES_PER_EVENT_MAX = 2_000;
 
-    /** Bounds the records of one event, and the time for which it holds up the coordinator's other groups. */
-    private static final int MESSAGES_PER_EVENT_MAX = 2_000;
     /** A failed probe is delayed by this many pauses, so that other messages become the next probes. */
     private static final int PROBE_DELAY_PAUSES = 3;
 
@@ -63,47 +60,7 @@ final class LeaseManager {
     /** The length to which a failure reason is truncated while the group's owner has no memory left. */
     private static final int SHORT_REASON_LENGTH = 32;
 
-    private static final long WAKE_AGAIN_MILLIS = 20;
     private static final OptionalLong GROUP_BACKOFF = OptionalLong.empty();
-
-    /** The topics and partitions of a request as sets, because each event looks them up for the waiting requests. */
-    private record Selection(
-            Set<Long> topicIds, Set<PartitionKey> partitions, int messagesMax, boolean asksOneBrokerAtATime) {
-        static Selection of(Acquire request) {
-            Set<PartitionKey> partitions = new HashSet<>();
-            request.getPartitionsList().forEach(partition -> partitions.add(CommonMessages.decode(partition)));
-            return new Selection(
-                    new HashSet<>(request.getTopicIdsList()),
-                    partitions,
-                    Math.min(request.getMessagesMax(), MESSAGES_PER_EVENT_MAX),
-                    // In Kafka's mode record_limit, a consumer asks one broker at a time, and rotates between them
-                    // (KIP-1206).
-                    !partitions.isEmpty() && !request.getWholeBatches());
-        }
-
-        boolean includes(PartitionKey partition) {
-            return topicIds.contains(partition.topicId()) && (partitions.isEmpty() || partitions.contains(partition));
-        }
-    }
-
-    private record WaitKey(String memberId, Set<PartitionKey> partitions) {}
-
-    /**
-     * The waiting requests of one member for the same partitions. A member can have two streams after it reconnects, so
-     * each request has its own wait id. With a shared id, each request would end the other's wait, in a busy loop.
-     */
-    private record Waiter(Selection selection, long untilMillis, List<Long> waitIds) {
-        private static final int FIXED_BYTES = 500;
-        private static final int SET_ENTRY_BYTES = 64;
-
-        long bytes(WaitKey key) {
-            return FIXED_BYTES
-                    + StateBytes.of(key.memberId())
-                    + (long) SET_ENTRY_BYTES
-                            * (selection.topicIds().size()
-                                    + selection.partitions().size());
-        }
-    }
 
     /**
      * The leases of a member that an action names.
@@ -122,12 +79,7 @@ final class LeaseManager {
     private final LastAttempts lastAttempts;
     private final LanePlanner lanePlanner;
 
-    /**
-     * The waiting requests, longest wait first, so that idle consumers take turns. A request that is not in this map is
-     * not woken early, and returns when its wait times out.
-     */
-    private final Map<WaitKey, Waiter> waiters = new LinkedHashMap<>();
-
+    private final WaitingRequests waiters;
     private final ReadFailures readFailures = new ReadFailures();
 
     /** When consumers last asked for messages of each partition, or settled some. */
@@ -140,8 +92,8 @@ final class LeaseManager {
      * Otherwise, the consumer would go from broker to broker in a busy loop.
      */
     private long redirectsUntilMillis = Long.MAX_VALUE;
-    /** When to wake further members, in case the one that was woken has gone away. */
-    private long wakeAgainMillis = Long.MAX_VALUE;
+    /** When to continue, if an event has leased as many messages as it may, and requests still wait. */
+    private long serveAgainMillis = Long.MAX_VALUE;
 
     LeaseManager(ShareGroupState state, ShareContext context, CircuitBreaker breaker, LanePlanner lanePlanner) {
         this.lanePlanner = lanePlanner;
@@ -149,76 +101,107 @@ final class LeaseManager {
         this.context = context;
         this.breaker = breaker;
         this.lastAttempts = new LastAttempts(state, context);
+        this.waiters = new WaitingRequests(state, context);
     }
 
-    ShareReply acquire(Acquire request) {
-        String memberId = context.memberKey(request.getMemberId());
-        Selection selection = Selection.of(request);
-        WaitKey key = new WaitKey(memberId, selection.partitions());
-        Waiter previous = waiters.remove(key);
-        if (previous != null) {
-            release(key, previous);
-        }
-        readFailures.expire(context.nowMillis);
+    /** Leases messages. If there are none and the request may wait, it gets the next ones in {@link #serveWaiters}. */
+    ShareReply.Acquired acquire(Acquire command, boolean mayWait) {
+        LeaseRequest request = LeaseRequest.of(context.memberKey(command.getMemberId()), command);
+        // These get no response yet. If their sender still exists, both would replace each other in a busy loop.
+        var unused = waiters.removeIf(request.memberId(), request::replaces);
+
         activeMillis.keySet().retainAll(state.cursors.keySet());
-        if (state.settings.classifies()) {
-            selection.partitions().stream().filter(state.cursors::containsKey).forEach(this::markActive);
-        }
-        LastAttempts.Turn turn = isolatedTurn(selection);
-        lastAttempts.onRequest(memberId, turn);
-        List<MessageRange> chosen = choose(request, selection, lastAttempts.offer(memberId, turn));
-        int leaseMillis = state.settings.leaseMillis();
-        redirectsUntilMillis = chosen.isEmpty() ? redirectsUntilMillis : Long.MAX_VALUE;
-        if (chosen.isEmpty() && context.nowMillis < redirectsUntilMillis && belongsElsewhere(memberId, selection)) {
+        ShareReply.Acquired acquired = lease(request);
+        if (acquired.getRunsCount() > 0 || !mayWait) {
+            return acquired;
+        } else if (context.nowMillis < redirectsUntilMillis
+                && belongsElsewhere(request.memberId(), request.selection())) {
             redirectsUntilMillis = Math.min(redirectsUntilMillis, context.nowMillis + NEXT_REQUEST_MILLIS);
-            return acquired(chosen);
-        } else if (chosen.isEmpty()) {
-            List<Long> waitIds = new ArrayList<>(List.of(++context.lastWaitId));
-            if (previous != null) {
-                previous.waitIds().stream().limit(WAITS_PER_KEY_MAX - 1).forEach(waitIds::add);
-            }
-            context.deferral = Optional.of(new Decision.Deferral(context.lastWaitId, WAIT_MILLIS_MAX));
-            // A client can send requests without joining the group, so the waiters need a limit of their own.
-            Waiter waiter = new Waiter(selection, context.nowMillis + WAIT_MILLIS_MAX, waitIds);
-            if (waiters.size() < 4 * context.limits.membersMax()
-                    && state.memory
-                            .check(GroupMemory.Part.WAITS, waiter.bytes(key))
-                            .isEmpty()) {
-                state.memory.add(GroupMemory.Part.WAITS, waiter.bytes(key));
-                waiters.put(key, waiter);
-            }
-        } else if (breaker.isOpen()) {
-            // This delivery is the probe of the current pause.
-            breaker.startPause();
+        } else {
+            context.deferral = Optional.of(new Decision.Deferral(waiters.add(request), WAIT_MILLIS_MAX));
         }
+        return acquired;
+    }
+
+    /**
+     * Leases messages to the waiting requests. Every event ends with this, so a message is tracked and leased in one
+     * commit.
+     */
+    void serveWaiters() {
+        serveAgainMillis = Long.MAX_VALUE;
+        Map<Selection, Boolean> hasMessagesBySelection = new HashMap<>();
+        List<WaitingRequests.Waiter> served = new ArrayList<>();
+        int leasesBefore = state.index().leaseCount();
+        for (WaitingRequests.Waiter waiter : waiters.all()) {
+            FlowIndex flows = state.index().flows;
+            if (flows.deliverableCount() + flows.isolatedCount() == 0 || allowance() <= 0) {
+                break;
+            } else if (state.index().leaseCount() - leasesBefore >= LeaseRequest.MESSAGES_MAX) {
+                serveAgainMillis = context.nowMillis;
+                break;
+            } else if (hasMessagesFor(waiter.request(), hasMessagesBySelection)) {
+                ShareReply.Acquired acquired = lease(waiter.request());
+                if (acquired.getRunsCount() > 0) {
+                    respond(waiter, acquired);
+                    served.add(waiter);
+                    hasMessagesBySelection.clear();
+                }
+            }
+        }
+        served.forEach(waiter -> waiters.remove(waiter.id()));
+    }
+
+    /** Forgets a request that the runtime has responded to, because its wait has timed out. */
+    void onWaitEnded(WaitingRequests.WaitId id) {
+        waiters.remove(id);
+    }
+
+    private void endWaits(String memberId, Predicate<LeaseRequest> condition) {
+        waiters.removeIf(memberId, condition).forEach(waiter -> respond(waiter, acquired(List.of(), List.of())));
+    }
+
+    private void respond(WaitingRequests.Waiter waiter, ShareReply.Acquired acquired) {
+        context.completions.add(new StateChange.Completion<>(
+                waiter.id(), reply().setAcquired(acquired).build()));
+    }
+
+    private ShareReply.Acquired lease(LeaseRequest request) {
+        String memberId = request.memberId();
+        readFailures.expire(context.nowMillis);
+        if (state.settings.classifies()) {
+            request.selection().partitions().stream()
+                    .filter(state.cursors::containsKey)
+                    .forEach(this::markActive);
+        }
+
+        LastAttempts.Turn turn = isolatedTurn(request.selection());
+        lastAttempts.onRequest(memberId, turn);
+        LeaseBatch batch = choose(request.command(), request.selection(), lastAttempts.offer(memberId, turn));
+        if (!batch.chosen.isEmpty()) {
+            redirectsUntilMillis = Long.MAX_VALUE;
+            if (breaker.isOpen()) {
+                breaker.startPause(); // This delivery is the probe of the current pause.
+            }
+        }
+
         // A delivery is counted when it starts, and not when it fails. A message that crashes its consumers thus uses
         // up its retries too.
-        state.transition(chosen, message -> message.next(Status.LEASED)
+        state.transition(batch.chosen, message -> message.next(Status.LEASED)
                 .setCount(message.delivery.getCount() + 1)
                 .setMemberId(memberId)
-                .setSessionId(request.getSessionId())
-                .setLeaseMillis(leaseMillis));
-        state.count(Outcome.DELIVERED, MessageRange.countMessages(chosen));
-        return acquired(chosen);
-    }
-
-    private void release(WaitKey key, Waiter waiter) {
-        state.memory.add(GroupMemory.Part.WAITS, -waiter.bytes(key));
-    }
-
-    private void removeWaiters(BiPredicate<WaitKey, Waiter> condition) {
-        for (var entries = waiters.entrySet().iterator(); entries.hasNext(); ) {
-            Map.Entry<WaitKey, Waiter> entry = entries.next();
-            if (condition.test(entry.getKey(), entry.getValue())) {
-                release(entry.getKey(), entry.getValue());
-                entries.remove();
-            }
+                .setSessionId(request.command().getSessionId())
+                .setLeaseMillis(state.settings.leaseMillis()));
+        long count = MessageRange.countMessages(batch.chosen);
+        for (List<MessageRange> run : batch.keyRuns) {
+            state.leaseFollowers(run);
+            count += run.size() - 1;
         }
+        state.count(Outcome.DELIVERED, count);
+        return acquired(batch.chosen, batch.keyRuns);
     }
 
-    /** Removes the expired waiting requests, and what {@link LastAttempts} remembers about idle members. */
+    /** Removes what {@link LastAttempts} remembers about idle members. */
     void forgetIdleConsumers() {
-        removeWaiters((key, waiter) -> waiter.untilMillis() <= context.nowMillis);
         lastAttempts.forgetIdleMembers();
     }
 
@@ -228,28 +211,43 @@ final class LeaseManager {
         }
     }
 
-    private ShareReply acquired(List<MessageRange> leased) {
+    /** @param chosen includes the first message of each key run */
+    private ShareReply.Acquired acquired(List<MessageRange> chosen, List<List<MessageRange>> keyRuns) {
         var acquired = ShareReply.Acquired.newBuilder()
                 .setLeaseMillis(state.settings.leaseMillis())
                 .setReadCommitted(state.settings.readCommitted());
+
+        Set<MessageRange> inKeyRuns = new HashSet<>();
+        for (List<MessageRange> keyRun : keyRuns) {
+            inKeyRuns.add(keyRun.get(0));
+            ShareReply.LeaseRun.Builder run = addRun(acquired, keyRun.get(0)).setIsKeyRun(true);
+            keyRun.forEach(message -> addOffsets(acquired, run, message));
+        }
         ShareReply.LeaseRun.Builder run = null;
-        for (MessageRange message : leased) {
-            StoredShareMessage stored = message.stored;
-            if (run == null || !continues(run, message)) {
-                run = acquired.addRunsBuilder()
-                        .setTopicId(stored.getTopicId())
-                        .setPartition(stored.getPartition())
-                        .setDeliveryCount(message.delivery.getCount())
-                        .setDeadLetterTopicId(stored.getDeadLetterTopicId())
-                        .setDeadLetterOffset(stored.getDeadLetterOffset());
-            }
-            for (int i = 0; i < message.size(); i++) {
-                StoredShareMessage each = message.messages.get(i);
-                run.addOffsets(each.getOffset());
-                acquired.setSizeBytes(acquired.getSizeBytes() + each.getSizeBytes());
+        for (MessageRange message : chosen) {
+            if (!inKeyRuns.contains(message)) {
+                run = run != null && continues(run, message) ? run : addRun(acquired, message);
+                addOffsets(acquired, run, message);
             }
         }
-        return reply().setAcquired(acquired).build();
+        return acquired.build();
+    }
+
+    private static ShareReply.LeaseRun.Builder addRun(ShareReply.Acquired.Builder acquired, MessageRange first) {
+        return acquired.addRunsBuilder()
+                .setTopicId(first.stored.getTopicId())
+                .setPartition(first.stored.getPartition())
+                .setDeliveryCount(first.delivery.getCount())
+                .setDeadLetterTopicId(first.stored.getDeadLetterTopicId())
+                .setDeadLetterOffset(first.stored.getDeadLetterOffset());
+    }
+
+    private static void addOffsets(
+            ShareReply.Acquired.Builder acquired, ShareReply.LeaseRun.Builder run, MessageRange range) {
+        for (StoredShareMessage message : range.messages) {
+            run.addOffsets(message.getOffset());
+            acquired.setSizeBytes(acquired.getSizeBytes() + message.getSizeBytes());
+        }
     }
 
     private static boolean continues(ShareReply.LeaseRun.Builder run, MessageRange message) {
@@ -260,9 +258,9 @@ final class LeaseManager {
                 && message.stored.getDeadLetterTopicId() == 0;
     }
 
-    private List<MessageRange> choose(Acquire request, Selection selection, LastAttempts.Offer offer) {
+    private LeaseBatch choose(Acquire request, Selection selection, LastAttempts.Offer offer) {
         LeaseBatch batch =
-                new LeaseBatch(state, request, Math.min(allowance(), MESSAGES_PER_EVENT_MAX), context.nowMillis);
+                new LeaseBatch(state, request, Math.min(allowance(), LeaseRequest.MESSAGES_MAX), context.nowMillis);
         Predicate<PartitionKey> takes = partition -> selection.includes(partition) && batch.freeLeases(partition) > 0;
         FairScheduler scheduler = scheduler(selection, takes, readFailures::isReadable);
         switch (offer) {
@@ -286,9 +284,9 @@ final class LeaseManager {
         // The reply has one run for adjacent messages of a partition.
         batch.chosen.sort(Comparator.comparing(MessageRange::partition).thenComparing(Comparator.naturalOrder()));
         // A duplicate cannot be leased yet (see LeaseBatch.duplicates), so it is delayed. If it stayed deliverable, it
-        // would wake the waiting consumers in a busy loop.
+        // would hide the messages behind it.
         state.transition(batch.duplicates, message -> delayed(message, WAIT_MILLIS_MAX));
-        return batch.chosen;
+        return batch;
     }
 
     private LastAttempts.Turn isolatedTurn(Selection selection) {
@@ -350,14 +348,14 @@ final class LeaseManager {
     }
 
     /**
-     * Returns whether a request of this member would get messages now.
+     * Returns whether a request would get messages now.
      *
      * @param hasMessagesBySelection a cache of the results for other members during this event
      */
-    private boolean hasMessagesFor(
-            String memberId, Selection selection, Map<Selection, Boolean> hasMessagesBySelection) {
+    private boolean hasMessagesFor(LeaseRequest request, Map<Selection, Boolean> hasMessagesBySelection) {
+        Selection selection = request.selection();
         Predicate<PartitionKey> takes = partition -> selection.includes(partition) && state.freeLeases(partition) > 0;
-        return switch (lastAttempts.offer(memberId, isolatedTurn(selection))) {
+        return switch (lastAttempts.offer(request.memberId(), isolatedTurn(selection))) {
             case NOTHING -> false;
             case LAST_ATTEMPT -> true;
             case OTHER_MESSAGES ->
@@ -379,42 +377,6 @@ final class LeaseManager {
                 state.memory.isExhausted() ? GroupMemory.MESSAGES_MIN : Integer.MAX_VALUE);
         int allowed = inFlightMax - index.leaseCount() - index.deadLetterBacklog();
         return Math.min(breaker.allowance(), allowed);
-    }
-
-    /**
-     * Ends the wait of members that could get messages now. They get an empty response, and send their request again.
-     * Among the members that wait for the same selection, only one is woken. If messages are left after its request,
-     * the event of that request wakes the next one.
-     */
-    void wakeWaiters() {
-        wakeAgainMillis = Long.MAX_VALUE;
-        if (waiters.isEmpty()) {
-            return;
-        }
-        int remaining = Math.min(
-                allowance(),
-                state.index().flows.deliverableCount() + state.index().flows.isolatedCount());
-        Map<Selection, Boolean> hasMessagesBySelection = new HashMap<>();
-        for (var entries = waiters.entrySet().iterator(); entries.hasNext(); ) {
-            Map.Entry<WaitKey, Waiter> entry = entries.next();
-            if (entry.getValue().untilMillis() <= context.nowMillis) {
-                release(entry.getKey(), entry.getValue());
-                entries.remove();
-            } else if (remaining <= 0) {
-                return;
-            } else if (hasMessagesFor(
-                    entry.getKey().memberId(), entry.getValue().selection(), hasMessagesBySelection)) {
-                ShareReply empty = acquired(List.of());
-                for (Long waitId : entry.getValue().waitIds()) {
-                    context.completions.add(new StateChange.Completion<>(waitId, empty));
-                }
-                hasMessagesBySelection.put(entry.getValue().selection(), false);
-                wakeAgainMillis = context.nowMillis + WAKE_AGAIN_MILLIS;
-                release(entry.getKey(), entry.getValue());
-                entries.remove();
-                remaining--;
-            }
-        }
     }
 
     ShareReply settle(ShareCommand command) {
@@ -536,6 +498,12 @@ final class LeaseManager {
                 otherOffsets.add(action.getOffsets(i));
             }
         }
+        if (action.getAction() == Action.ACKNOWLEDGE && state.settings.keyOrdered()) {
+            for (MessageRange follower : KeyRuns.outOfOrder(ranges, state.index())) {
+                ranges.remove(follower);
+                otherOffsets.add(follower.stored.getOffset());
+            }
+        }
         int named = action.getOffsetsCount() - otherOffsets.size();
         return new Held(ranges, ascends && named > 0 && named == MessageRange.countMessages(ranges), otherOffsets);
     }
@@ -581,6 +549,11 @@ final class LeaseManager {
         }
         String reason = truncateIfMemoryIsFull(action.getReason());
         OptionalLong delayMillis = action.hasDelayMillis() ? OptionalLong.of(action.getDelayMillis()) : GROUP_BACKOFF;
+        // The consumer has not started the rest of a key run, so those messages use up no retry.
+        switch (action.getAction()) {
+            case RELEASE, REJECT, RETURN, UNREADABLE -> returnUncounted(followersOf(held));
+            default -> {}
+        }
         switch (action.getAction()) {
             case ACKNOWLEDGE -> {
                 state.finish(held, Outcome.ACKNOWLEDGED);
@@ -642,7 +615,7 @@ final class LeaseManager {
     }
 
     void leave(String memberId) {
-        removeWaiters((key, waiter) -> key.memberId().equals(memberId));
+        endWaits(memberId, request -> true);
         returnUncounted(List.copyOf(state.index().leasedBy(memberId)));
     }
 
@@ -652,6 +625,7 @@ final class LeaseManager {
      */
     ShareReply endSession(ShareCommand.EndSession end) {
         String memberId = context.memberKey(end.getMemberId());
+        endWaits(memberId, request -> request.command().getSessionId() == end.getSessionId());
         List<MessageRange> held = state.index().leasedBy(memberId).stream()
                 .filter(it -> it.delivery.getSessionId() == end.getSessionId())
                 .toList();
@@ -661,6 +635,10 @@ final class LeaseManager {
             retry(held, GROUP_BACKOFF, "the share session ended with no retries left", false);
         }
         return ShareMessages.DONE;
+    }
+
+    private List<MessageRange> followersOf(Collection<MessageRange> ended) {
+        return state.settings.keyOrdered() ? KeyRuns.followersOf(ended, state.index()) : List.of();
     }
 
     /** Makes leased messages available again, without counting the delivery as an attempt. */
@@ -702,7 +680,7 @@ final class LeaseManager {
     }
 
     long nextDeadlineMillis() {
-        return Math.min(wakeAgainMillis, state.index().timers.nextDueMillis());
+        return Math.min(serveAgainMillis, state.index().timers.nextDueMillis());
     }
 
     /** Ends the leases, delays and times to live that are due. */
@@ -710,11 +688,12 @@ final class LeaseManager {
         List<MessageRange> leased = new ArrayList<>();
         List<MessageRange> retried = new ArrayList<>();
         List<MessageRange> outlived = new ArrayList<>();
-        for (MessageRange message : state.index().timers.due(context.nowMillis, MESSAGES_PER_EVENT_MAX)) {
+        for (MessageRange message : state.index().timers.due(context.nowMillis, EXPIRIES_PER_EVENT_MAX)) {
             boolean delayEnded = message.status() == Status.DELAYED && message.retryAtMillis <= context.nowMillis;
             (message.status() == Status.LEASED ? leased : delayEnded ? retried : outlived).add(message);
         }
         if (!leased.isEmpty()) {
+            leased.addAll(followersOf(leased)); // The consumer may have started any of them.
             leased.forEach(lastAttempts::onExpired);
             retry(leased, GROUP_BACKOFF, "the lease expired with no retries left", false);
         }

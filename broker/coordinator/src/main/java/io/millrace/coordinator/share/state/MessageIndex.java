@@ -82,6 +82,12 @@ final class MessageIndex {
         return sameKey == null ? 0 : sameKey.size();
     }
 
+    /** Returns the tracked messages with a key hash, oldest first. It is empty if the group does not order keys. */
+    Collection<MessageRange> withKey(long keyHash) {
+        ArrayDeque<MessageRange> sameKey = byKey.get(keyHash);
+        return sameKey == null ? List.of() : sameKey;
+    }
+
     boolean holdsLeases(String memberId) {
         return leasesByMember.containsKey(memberId);
     }

@@ -56,6 +56,11 @@ public sealed interface ShareEffect extends Effect {
         }
 
         @Override
+        public boolean isReadOnly() {
+            return true;
+        }
+
+        @Override
         public boolean isLongPoll() {
             return waitMillis >= LONG_POLL_MILLIS;
         }

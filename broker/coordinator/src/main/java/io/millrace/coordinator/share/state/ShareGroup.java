@@ -141,7 +141,21 @@ final class ShareGroup {
 
     ShareReply acquire(ShareCommand.Acquire acquire) {
         acquire.getTopicIdsList().forEach(scans::onDemand);
-        return leases.acquire(acquire);
+        return reply().setAcquired(leases.acquire(acquire, /* mayWait= */ true)).build();
+    }
+
+    ShareReply settle(ShareCommand command) {
+        ShareReply reply = leases.settle(command);
+        if (!reply.hasSettled() || !command.getSettle().hasAcquire()) {
+            return reply;
+        }
+        // The waiting requests go first. A consumer that fails on everything would otherwise get all retries.
+        leases.serveWaiters();
+        ShareCommand.Acquire acquire = command.getSettle().getAcquire();
+        acquire.getTopicIdsList().forEach(scans::onDemand);
+        return reply().setSettled(
+                        reply.getSettled().toBuilder().setAcquired(leases.acquire(acquire, /* mayWait= */ false)))
+                .build();
     }
 
     ShareReply leave(ShareCommand.Leave leave) {
@@ -376,6 +390,7 @@ final class ShareGroup {
         if (hasMembers != state.header.getHasMembers()) {
             state.write(state.header.toBuilder().setHasMembers(hasMembers));
         }
+        leases.serveWaiters();
         deadLetters.startWrites();
         retries.moveIfNeeded();
         // The reservation is updated before scans start, because they depend on the memory that is left.
@@ -383,7 +398,6 @@ final class ShareGroup {
         chargeOwner();
         scans.startScans();
         charge(context.scans, scans.inFlightCount());
-        leases.wakeWaiters();
         for (String memberId : List.copyOf(joining)) {
             Session session = members.get(memberId);
             if (session == null || session.topicIds().stream().allMatch(scans::hasStartOffsets)) {

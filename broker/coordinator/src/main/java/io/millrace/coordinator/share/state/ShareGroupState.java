@@ -521,6 +521,24 @@ final class ShareGroupState {
         byDelivery.values().forEach(transition -> write(newRecord().setTransition(transition)));
     }
 
+    /** Gives the followers of a key run the lease of its first message. */
+    void leaseFollowers(List<MessageRange> run) {
+        MessageRange first = run.get(0);
+        InvariantViolation.check(
+                first.status() == Status.LEASED
+                        && index().withKey(first.stored.getKeyHash()).stream()
+                                .limit(run.size())
+                                .toList()
+                                .equals(run),
+                name,
+                "a run has the oldest messages of its key");
+
+        var transition = StoredTransition.newBuilder()
+                .setDelivery(first.delivery.toBuilder().setIsFollower(true));
+        run.subList(1, run.size()).forEach(follower -> addSequences(follower, transition));
+        write(newRecord().setTransition(transition));
+    }
+
     private void addSequences(MessageRange range, StoredTransition.Builder transition) {
         InvariantViolation.check(
                 range.equals(ranges.get(range.sequence())), name, "a decision uses no range that was split");

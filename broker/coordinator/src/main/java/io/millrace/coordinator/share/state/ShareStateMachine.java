@@ -150,7 +150,24 @@ public final class ShareStateMachine
         context.nowMillis = nowMillis + wallOffsetMillis;
         context.deferral = Optional.empty();
         ShareReply reply = dispatch(command);
+        // The end of this event may have served the request, before the runtime knows that it waits.
+        for (StateChange.Completion<ShareReply> completion : context.completions) {
+            if (context.deferral
+                            .filter(it -> it.waitKey().equals(completion.waitKey()))
+                            .isPresent()
+                    && completion.reply().hasAcquired()) {
+                reply = completion.reply();
+                context.deferral = Optional.empty();
+            }
+        }
         return new Decision<>(takeChange(command.getGroup()), reply, context.deferral);
+    }
+
+    @Override
+    public void waitEnded(Object waitKey) {
+        if (waitKey instanceof WaitingRequests.WaitId id && groups.containsKey(id.group())) {
+            groups.get(id.group()).leases.onWaitEnded(id);
+        }
     }
 
     private ShareReply dispatch(ShareCommand command) {
@@ -159,7 +176,7 @@ public final class ShareStateMachine
             case LEAVE -> decide(command, group -> group.leave(command.getLeave()));
             case END_SESSION -> decide(command, group -> group.leases.endSession(command.getEndSession()));
             case ACQUIRE -> decide(command, group -> group.acquire(command.getAcquire()));
-            case SETTLE -> decide(command, group -> group.leases.settle(command));
+            case SETTLE -> decide(command, group -> group.settle(command));
             case ALTER -> alter(command);
             case DESCRIBE -> decide(command, group -> group.describe(brokerId));
             case DELETE -> withGroup(command, command.getKafka() ? this::deleteExceptKafkaConfigs : this::delete);

@@ -59,7 +59,6 @@ class FairDeliveryTest {
 
     private int rescans;
     private int rescannedRecords;
-    private int wakeUps;
 
     @Test
     void urgentMessageAndAnotherTenantOvertakeABacklog() {
@@ -166,9 +165,7 @@ class FairDeliveryTest {
         failOver();
         assertThat(held).hasSize(3);
         assertThat(acquire(50)).isEmpty();
-        assertThat(wakeUps).isZero();
         settle(held, Action.RELEASE);
-        assertThat(wakeUps).isOne();
         configure("fairness.max.leases=1");
         assertThat(acquire(50)).extracting(Lease::deliveryCount).containsExactly(2);
         assertThat(send(ShareCommands.acquire("g", "b", TOPIC, 50, 0))
@@ -784,7 +781,6 @@ class FairDeliveryTest {
 
     private void load() {
         scans.clear();
-        wakeUps = 0;
         machine = new ShareStateMachine(limits, 1);
         log.forEach(machine::replay);
         machine.start(now, now);
@@ -870,6 +866,7 @@ class FairDeliveryTest {
 
     private ShareReply send(ShareCommand.Builder command) {
         var decision = machine.handle(command.build(), now);
+        decision.deferral().ifPresent(deferral -> machine.waitEnded(deferral.waitKey())); // the request does not wait
         collect(decision.change());
         runScans();
         return decision.reply();
@@ -878,7 +875,6 @@ class FairDeliveryTest {
     private void collect(StateChange<KeyedRecord<StoredShareRecord>, ShareReply> change) {
         assertThat(machine.load().tracked()).isLessThan(limits.trackedMax() + 60 * limits.groupTrackedMin());
         log.addAll(change.records());
-        wakeUps += change.completions().size();
         change.effects().stream()
                 .filter(ShareEffect.Scan.class::isInstance)
                 .map(ShareEffect.Scan.class::cast)

@@ -37,6 +37,7 @@ import io.millrace.protocol.v1.ShareGroupSummary;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -45,6 +46,7 @@ import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -299,6 +301,119 @@ class ShareStateMachineTest {
     }
 
     @Test
+    void waitingRequestsGetTheirLeasesInTheEventThatTracksTheMessages() {
+        join(Map.of());
+        var first = await(request("a", 1));
+        var second = await(request("b", 5));
+        var scan = (ShareEffect.Scan) effects.remove(0);
+        produce(0, 3);
+
+        var change = machine.effectEnded(new ShareResult.Scanned("g", scan.id(), topic, 3, 0), now);
+
+        completions.addAll(change.completions());
+        assertThat(first.get()).containsExactly(0L);
+        assertThat(second.get()).containsExactly(1L, 2L);
+        assertThat(change.effects()).filteredOn(Effect::isReadOnly).hasSize(1);
+    }
+
+    @Test
+    void requestsThatTheirSendersHaveGivenUpGetNoLeases() {
+        join(Map.of());
+        var left = await(request("left", 1));
+        send(ShareCommands.leave("g", "left"));
+        var disconnected = await(ShareCommands.acquire("g", "kafka", 5, 1, 7));
+        send(ShareCommands.endSession("g", "kafka", 7, true));
+        var onDeadBroker = await(pipelined("moved", 1));
+        var oldest = await(pipelined("moved", 2));
+        var lostWithItsConnection = await(pipelined("moved", 3, 2L));
+        var repeated = await(pipelined("moved", 3, 2L));
+
+        produce(0, 10);
+        completeScans();
+
+        assertThat(List.of(left, disconnected, onDeadBroker, lostWithItsConnection))
+                .allMatch(request -> request.get().isEmpty());
+        assertThat(oldest.get()).containsExactly(0L);
+        assertThat(repeated.get()).containsExactly(1L);
+        assertThat(machine.load().leased()).isEqualTo(2);
+    }
+
+    private static ShareCommand.Builder pipelined(String member, long requestId, Long... inFlight) {
+        ShareCommand.Builder command = request(member, 1);
+        command.getAcquireBuilder().setRequestId(requestId).addAllRequestsInFlight(List.of(inFlight));
+        return command;
+    }
+
+    @Test
+    void settlementAcquiresTheNextMessageAfterTheWaitingRequests() {
+        produce(1, 3);
+        join(Map.of("ordering", "key", "retry.backoff.ms", "0"));
+        acquire("a", 1);
+        assertThat(settleAndAcquire("a", Action.ACKNOWLEDGE, 0)).containsExactly(1L);
+
+        var waiting = await(request("b", 1));
+        assertThat(settleAndAcquire("a", Action.RELEASE, 1)).isEmpty();
+        assertThat(waiting.get()).containsExactly(1L);
+    }
+
+    private List<Long> settleAndAcquire(String member, Action action, long offset) {
+        var command = ShareCommands.settle("g", member, ShareCommands.leaseAction(PARTITION, List.of(offset), action));
+        command.getSettleBuilder().setAcquire(request(member, 1).getAcquire());
+        return offsetsOf(send(command).getSettled().getAcquired());
+    }
+
+    @Test
+    void keyRunsShareWhatTheFirstMessagesOfAllKeysLeave() {
+        produce(1, 10);
+        produce(2, 10);
+        produce(3, 1);
+        join(Map.of("ordering", "key"));
+
+        assertThat(acquireRuns("a", 7)).containsExactly("0#1", "+1#1", "+2#1", "10#1", "+11#1", "+12#1", "20#1");
+        assertThat(acquireRuns("b", 7)).isEmpty();
+    }
+
+    @Test
+    void keyRunKeepsTheLimitOfAFairnessKey() {
+        produce(1, 10);
+        join(Map.of("ordering", "key", "fairness.key", "key", "fairness.max.leases", "2"));
+
+        assertThat(acquireRuns("a", 7)).containsExactly("0#1", "+1#1");
+    }
+
+    @Test
+    void failureInAKeyRunReturnsTheRestWithoutUsingARetry() {
+        produce(1, 4);
+        join(Map.of("ordering", "key", "retry.backoff.ms", "0"));
+        acquireRuns("a", 10);
+        failOver();
+
+        assertThat(settle("a", Action.ACKNOWLEDGE, 1)).as("before offset 0").isFalse();
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
+        assertThat(settle("a", Action.RELEASE, 1)).isTrue();
+        assertThat(settle("a", Action.ACKNOWLEDGE, 2)).isFalse();
+
+        assertThat(acquireRuns("b", 10)).containsExactly("1#2");
+        settle("b", Action.ACKNOWLEDGE, 1);
+        assertThat(acquireRuns("b", 10)).containsExactly("2#1", "+3#1");
+    }
+
+    @Test
+    void expiryEndsTheRenewedLeasesOfItsKeyRunToo() {
+        produce(1, 2);
+        join(Map.of("ordering", "key", "retry.backoff.ms", "0"));
+        acquireRuns("a", 10);
+        advance(20_000);
+        settle("a", Action.RENEW, 1);
+        advance(10_000);
+
+        assertThat(settle("a", Action.ACKNOWLEDGE, 1)).isFalse();
+        assertThat(acquireRuns("b", 10)).containsExactly("0#2");
+        settle("b", Action.ACKNOWLEDGE, 0);
+        assertThat(acquireRuns("b", 10)).containsExactly("1#2");
+    }
+
+    @Test
     void oneBusyConsumerIsDrainedForALastAttempt() {
         produce(0, 100);
         join(Map.of("max.retries", "1", "retry.backoff.ms", "0"));
@@ -308,10 +423,9 @@ class ShareStateMachineTest {
 
         assertThat(acquire("a", 1)).isEmpty();
         assertThat(acquire("b", 1)).containsExactly(3L);
-        completions.clear();
+        var waiting = await(request("a", 10));
         settle("a", Action.ACKNOWLEDGE, 1);
-        assertThat(completions).isNotEmpty();
-        assertThat(acquire("a", 10)).containsExactly(0L);
+        assertThat(waiting.get()).containsExactly(0L);
         failOver();
         assertThat(acquire("a", 10)).isEmpty();
         settle("a", Action.ACKNOWLEDGE, 0);
@@ -478,16 +592,14 @@ class ShareStateMachineTest {
     }
 
     @Test
-    void leavingReturnsLeasesUncountedAndWakesAWaitingConsumer() {
+    void leavingReturnsLeasesUncountedAndServesAWaitingConsumer() {
         produce(0, 1);
         join(Map.of("max.retries", "1"));
         acquire("a", 1);
-        assertThat(acquire("b", 1)).isEmpty();
+        var waiting = await(request("b", 1));
         assertThat(send(ShareCommands.delete("g"))).isEqualTo(rejected(new GroupError.GroupNotEmpty("g", 1)));
-        completions.clear();
         send(ShareCommands.leave("g", "a"));
-        assertThat(completions).isNotEmpty();
-        assertThat(acquire("b", 1)).containsExactly(0L);
+        assertThat(waiting.get()).containsExactly(0L);
         settle("b", Action.RELEASE, 0);
         assertThat(deadLetters).isEmpty();
         send(ShareCommands.delete("g"));
@@ -609,18 +721,16 @@ class ShareStateMachineTest {
     }
 
     @Test
-    void twoStreamsOfOneMemberWaitIndependently() {
+    void twoStreamsOfOneMemberDoNotEndEachOthersWaits() {
         join(Map.of());
-        var request = ShareCommands.acquire("g", "a", 5, 1, 0);
-        send(request);
-        Object first =
-                machine.handle(request.build(), now).deferral().orElseThrow().waitKey();
-        Object second =
-                machine.handle(request.build(), now).deferral().orElseThrow().waitKey();
-        assertThat(first).isNotEqualTo(second);
+        await(request("a", 1));
+        completions.clear();
+        var second = await(request("a", 1));
+        assertThat(completions).isEmpty();
+
         produce(0, 1);
-        progress();
-        assertThat(completions).extracting(StateChange.Completion::waitKey).contains(first, second);
+        completeScans();
+        assertThat(second.get()).containsExactly(0L);
     }
 
     @Test
@@ -1163,8 +1273,50 @@ class ShareStateMachineTest {
 
     private ShareReply send(ShareCommand.Builder command) {
         Decision<KeyedRecord<StoredShareRecord>, ShareReply> decision = machine.handle(command.build(), caller, now);
+        decision.deferral().ifPresent(deferral -> machine.waitEnded(deferral.waitKey())); // the request does not wait
         collect(decision.change());
         return decision.reply();
+    }
+
+    /** Sends a request that finds no messages, and returns a view of the offsets that it has got since then. */
+    private Supplier<List<Long>> await(ShareCommand.Builder acquire) {
+        var decision = machine.handle(acquire.build(), caller, now);
+        Object waitKey = decision.deferral().orElseThrow().waitKey();
+        collect(decision.change());
+        return () -> completions.stream()
+                .filter(completion -> completion.waitKey().equals(waitKey))
+                .flatMap(completion -> offsetsOf(completion.reply().getAcquired()).stream())
+                .toList();
+    }
+
+    private static List<Long> offsetsOf(ShareReply.Acquired acquired) {
+        return Lease.listOf(acquired).stream()
+                .map(lease -> lease.location().offset())
+                .toList();
+    }
+
+    private static ShareCommand.Builder request(String member, int count) {
+        return ShareCommands.acquire("g", member, 5, count, 0);
+    }
+
+    /** Returns "OFFSET#COUNT" for each lease of a consumer that accepts key runs. A follower starts with "+". */
+    private List<String> acquireRuns(String member, int count) {
+        ShareCommand.Builder command = request(member, count);
+        command.getAcquireBuilder().setAcceptsKeyRuns(true);
+        send(request(member, 0)); // starts the scans
+        return Lease.listOf(send(command).getAcquired()).stream()
+                .sorted(Comparator.comparingLong(lease -> lease.location().offset()))
+                .map(lease -> {
+                    long offset = lease.location().offset();
+                    boolean follows = lease.keyRunOffset() != Lease.NO_KEY_RUN && lease.keyRunOffset() < offset;
+                    return (follows ? "+" : "") + offset + "#" + lease.deliveryCount();
+                })
+                .toList();
+    }
+
+    /** Completes the scans that wait at the end of the log. */
+    private void completeScans() {
+        collect(StateChange.none());
     }
 
     private void collect(StateChange<KeyedRecord<StoredShareRecord>, ShareReply> change) {

@@ -27,6 +27,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.EnumMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -88,6 +89,9 @@ public final class DefaultQueueConsumer implements QueueConsumer {
     /** The leased messages that the application has not received. */
     private final Deque<Delivery> buffered = new ArrayDeque<>();
 
+    /** The messages of key runs that wait for the acknowledgement of the previous one. They are not buffered yet. */
+    private final Set<Delivery> blocked = new HashSet<>();
+
     private final Deque<Demand> demands = new ArrayDeque<>();
     /** The completions of the application's futures, which the next flush runs. */
     private final List<Runnable> completions = new ArrayList<>();
@@ -144,6 +148,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
         QueueSubscription subscription = QueueSubscription.newBuilder()
                 .setGroup(group)
                 .addAllTopics(topics)
+                .setAcceptsKeyRuns(settings.keyRuns())
                 .build();
         QueueConnection.Connector connector = QueueConnection.connector(subscription, clientSettings, caller, timers);
         return new DefaultQueueConsumer(group, settings, clientSettings, connector, caller.executor(), timers, random);
@@ -402,7 +407,15 @@ public final class DefaultQueueConsumer implements QueueConsumer {
 
     void forget(Delivery delivery) {
         leased.remove(delivery);
+        blocked.remove(delivery);
         delivery.setInWindow(false);
+    }
+
+    /** Lets the application take the next message of a key run. */
+    void unblock(Delivery follower) {
+        if (blocked.remove(follower)) {
+            buffered.add(follower);
+        }
     }
 
     private List<Delivery> take(int messagesMax) {
@@ -492,7 +505,10 @@ public final class DefaultQueueConsumer implements QueueConsumer {
 
     private int grantCredits() {
         // A withdrawn request counts once. Otherwise, polling with a timeout of zero would never get a message.
-        long wanted = demands.stream().mapToLong(Demand::messagesMax).sum() + settings.prefetch() - buffered.size();
+        // Blocked messages fill the prefetch, but an idle worker still asks for a message of another key.
+        long wanted = demands.stream().mapToLong(Demand::messagesMax).sum()
+                + Math.max(0, settings.prefetch() - blocked.size())
+                - buffered.size();
         demands.removeIf(demand -> demand.result().isDone());
         consumed = false;
         int allowed = Math.min(settings.inFlightMax() - leased.size(), CREDITS_MAX);
@@ -507,6 +523,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
             long nowNanos = nanoTime();
             if (consumedSinceTick) {
                 buffered.forEach(delivery -> delivery.restartTimeout(nowNanos));
+                blocked.forEach(delivery -> delivery.restartTimeout(nowNanos));
                 consumedSinceTick = false;
             }
             List.copyOf(leased).forEach(delivery -> delivery.onTick(nowNanos, settings.processingTimeout()));
@@ -546,7 +563,9 @@ public final class DefaultQueueConsumer implements QueueConsumer {
                     List<Delivery> deliveries = Delivery.listOf(DefaultQueueConsumer.this, messages);
                     received += deliveries.size();
                     leased.addAll(deliveries);
-                    buffered.addAll(deliveries);
+                    int available = messages.getIsKeyRun() ? 1 : deliveries.size();
+                    buffered.addAll(deliveries.subList(0, available));
+                    blocked.addAll(deliveries.subList(available, deliveries.size()));
                     for (Delivery delivery : deliveries) {
                         window.onReceived(delivery.sizeBytes());
                         delivery.setInWindow(true);

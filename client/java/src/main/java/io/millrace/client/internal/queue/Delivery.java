@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** A leased message with its deadlines. The consumer's lock guards its state. */
@@ -47,6 +48,9 @@ final class Delivery implements QueueMessage {
 
     private @Nullable CompletableFuture<Void> renewal;
     private @Nullable Thread handlerThread;
+
+    /** The next message of its key run, until the settlement of this one has a result, or this one is lost. */
+    private @Nullable Delivery follower;
 
     private Delivery(
             DefaultQueueConsumer consumer,
@@ -83,6 +87,9 @@ final class Delivery implements QueueMessage {
             ConsumerRecord record = QueueResponses.record(partition, messages.getRecords(i));
             int sizeBytes = messages.getRecords(i).getSerializedSize();
             deliveries.add(new Delivery(consumer, record, sizeBytes, acknowledgement, leaseNanos, nowNanos));
+            if (messages.getIsKeyRun() && i > 0) {
+                deliveries.get(i - 1).follower = deliveries.get(i);
+            }
         }
         return deliveries;
     }
@@ -183,36 +190,39 @@ final class Delivery implements QueueMessage {
         }
     }
 
-    /** Runs the handler on this thread, and settles the message as {@link MessageHandler} describes. */
-    void runHandler(MessageHandler handler) {
+    /**
+     * Runs the handler on this thread, and settles the message as {@link MessageHandler} describes.
+     *
+     * @param next runs together with the settlement, so that both reach the broker in one request
+     * @return the result of {@code next}
+     */
+    <T> T runHandler(MessageHandler handler, Supplier<T> next) {
         synchronized (consumer.lock) {
             if (!isHeld()) {
-                return;
+                return next.get();
             }
             handlerThread = Thread.currentThread();
             hasHandler = true;
         }
         Tracing.Processing span = consumer.startSpan(this);
+        Settlement outcome = acknowledgement;
         try {
             handler.handle(this);
-            finishHandler(acknowledgement);
         } catch (Throwable thrown) {
-            finishHandler(action(Action.RELEASE, thrown.toString()));
+            outcome = action(Action.RELEASE, thrown.toString());
             span.fail(thrown);
             consumer.handlerFailures.warn("The handler failed on delivery {} of {}", deliveryCount(), this, thrown);
-
         } finally {
             span.close();
         }
-    }
 
-    private void finishHandler(Settlement outcome) {
         synchronized (consumer.lock) {
             handlerThread = null;
             Thread.interrupted(); // An interrupt for this message must not reach the next one.
             if (isHeld()) {
                 var unused = settle(outcome);
             }
+            return next.get();
         }
     }
 
@@ -229,6 +239,19 @@ final class Delivery implements QueueMessage {
         lost = cause;
         if (handlerThread != null) {
             handlerThread.interrupt();
+        }
+        dropFollowers();
+    }
+
+    /** Gives up the rest of the key run. The broker takes it back together with this message. */
+    private void dropFollowers() {
+        Delivery next = follower;
+        follower = null;
+        while (next != null) {
+            Delivery dropped = next;
+            next = dropped.follower;
+            dropped.follower = null;
+            dropped.abandon(dropped.leaseError("has returned to the group with an earlier message of its key"));
         }
     }
 
@@ -251,7 +274,14 @@ final class Delivery implements QueueMessage {
         synchronized (consumer.lock) {
             checkNotSettled();
             settled = true;
-            return lost == null ? submit(action) : CompletableFuture.failedFuture(lost);
+            if (lost != null) {
+                return CompletableFuture.failedFuture(lost);
+            } else if (follower != null && action.getAction() == Action.ACKNOWLEDGE) {
+                consumer.unblock(follower);
+            } else {
+                dropFollowers();
+            }
+            return submit(action);
         }
     }
 
@@ -259,8 +289,14 @@ final class Delivery implements QueueMessage {
         setInWindow(true);
         return consumer.submit(action, record.offset(), failure -> {
             consumer.forget(this);
-            failure.ifPresent(cause -> consumer.leaseFailures.warn(
-                    "Cannot settle {}, which may be delivered again: {}", this, cause.getMessage()));
+            if (failure.isPresent()) {
+                consumer.leaseFailures.warn(
+                        "Cannot settle {}, which may be delivered again: {}",
+                        this,
+                        failure.get().getMessage());
+                dropFollowers();
+            }
+            follower = null;
         });
     }
 

@@ -28,11 +28,15 @@ final class HandlerPool {
 
     private void work(DefaultQueueConsumer consumer, MessageHandler handler, Consumer<Throwable> onError) {
         try {
-            List<QueueMessage> next;
-            do {
-                next = consumer.request(1).exceptionally(closed -> List.of()).join();
-                next.forEach(message -> ((Delivery) message).runHandler(handler));
-            } while (!next.isEmpty());
+            CompletableFuture<List<QueueMessage>> next = consumer.request(1);
+            while (true) {
+                List<QueueMessage> messages =
+                        next.exceptionally(closed -> List.of()).join();
+                if (messages.isEmpty()) {
+                    return;
+                }
+                next = ((Delivery) messages.get(0)).runHandler(handler, () -> consumer.request(1));
+            }
         } catch (Throwable thrown) {
             onError.accept(thrown);
         } finally {

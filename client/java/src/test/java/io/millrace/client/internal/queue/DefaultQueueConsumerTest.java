@@ -73,6 +73,69 @@ class DefaultQueueConsumerTest {
     private @Nullable ErrorCode connectError;
 
     @Test
+    void keyRunAdvancesWithEachAcknowledgementAndEndsAtAFailure() {
+        QueueConsumer queue = open(QueueSettings.DEFAULT.withPrefetch(3).withKeyRuns(true));
+        confirming = false;
+        var first = queue.receiveAsync(1);
+        runTasks();
+        stream.deliver(/* isKeyRun= */ true, 0, 1, 2, 3);
+
+        var second = queue.receiveAsync(1);
+        runTasks();
+        assertThat(second).isNotDone();
+        assertThat(stream.credits).as("the credit for a message of another key").isOne();
+        var unused = first.join().get(0).ack();
+        runTasks();
+        assertThat(second.join()).extracting(it -> it.record().offset()).containsExactly(1L);
+
+        var third = queue.receiveAsync(1);
+        unused = second.join().get(0).release("failed");
+        confirming = true;
+        stream.respond(SettlementResult.newBuilder());
+        advance(LEASE);
+        assertThat(third).isNotDone();
+        assertThat(sent).extracting(Settlement::getOffsetsList).containsExactly(List.of(0L), List.of(1L));
+        assertThat(queue.stats().inFlight()).isZero();
+    }
+
+    @Test
+    void keyRunEndsWhenAnEarlierAcknowledgementFails() {
+        QueueConsumer queue = open(QueueSettings.DEFAULT.withPrefetch(3).withKeyRuns(true));
+        confirming = false;
+        var first = queue.receiveAsync(1);
+        runTasks();
+        stream.deliver(/* isKeyRun= */ true, 0, 1, 2);
+        var unused = first.join().get(0).ack();
+        QueueMessage second = queue.receiveAsync(1).join().get(0);
+        runTasks();
+
+        stream.refuse(ErrorReason.LEASE_EXPIRED);
+
+        assertThat(second.ack()).isCompletedExceptionally();
+        var third = queue.receiveAsync(1);
+        runTasks();
+        assertThat(third).isNotDone();
+    }
+
+    @Test
+    void workerSendsItsAcknowledgementAndItsNextCreditInOneRequest() throws InterruptedException {
+        QueueConsumer queue = open(QueueSettings.DEFAULT);
+        var unused = queue.processAsync(message -> {});
+        for (int offset = 0; offset < 200; offset++) {
+            runUntil(() -> stream.credits == 1);
+            runTasks();
+            stream.deliver(offset);
+        }
+        runUntil(() -> sent.size() == 200);
+
+        assertThat(stream.requests)
+                .filteredOn(request -> request.getSettlementsCount() > 0)
+                .allMatch(request -> request.getCredits() == 1);
+        var closed = queue.closeAsync();
+        runUntil(closed::isDone);
+    }
+
+    @Test
     void metersCountOnlyConfirmedSettlements() {
         QueueConsumer queue = open(QueueSettings.DEFAULT);
         var registry = new SimpleMeterRegistry();
@@ -469,6 +532,7 @@ class DefaultQueueConsumerTest {
     private final class FakeStream implements SessionStream<ReceiveRequest, ReceiveResponse> {
         final CompletableFuture<Void> ended = new CompletableFuture<>();
         final Consumer<ReceiveResponse> responses;
+        final List<ReceiveRequest> requests = new ArrayList<>();
         int credits;
         long bytesLimit;
 
@@ -477,9 +541,16 @@ class DefaultQueueConsumerTest {
         }
 
         void deliver(long... offsets) {
+            deliver(/* isKeyRun= */ false, offsets);
+        }
+
+        void deliver(boolean isKeyRun, long... offsets) {
             credits -= offsets.length;
             assertThat(credits).isNotNegative();
-            var messages = LeasedMessages.newBuilder().setTopic("jobs").setLeaseMillis((int) LEASE.toMillis());
+            var messages = LeasedMessages.newBuilder()
+                    .setTopic("jobs")
+                    .setLeaseMillis((int) LEASE.toMillis())
+                    .setIsKeyRun(isKeyRun);
             for (long offset : offsets) {
                 messages.addDeliveryCounts(1).addRecordsBuilder().setOffset(offset);
             }
@@ -511,6 +582,7 @@ class DefaultQueueConsumerTest {
 
         @Override
         public void send(ReceiveRequest request) {
+            requests.add(request);
             credits += request.getCredits();
             bytesLimit = request.getTotalBytesLimit();
             sent.addAll(request.getSettlementsList());

@@ -12,6 +12,7 @@ import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.request.RequestContext;
 import io.millrace.requests.share.AcquireLimits;
 import io.millrace.requests.share.Delivery;
+import io.millrace.requests.share.SettlementError;
 import io.millrace.requests.share.ShareApi;
 import io.millrace.requests.share.ShareSubscriber;
 import io.millrace.requests.share.SharedPartition;
@@ -52,9 +53,6 @@ final class ShareFetchHandlers {
 
     /** A stopping broker finishes its fetches, so they do not wait longer than this. */
     private static final int WAIT_MILLIS_MAX = 2_000;
-
-    /** The coordinator ends a wait without leases, and another member may then be faster. */
-    private static final int ATTEMPTS_MAX = 3;
 
     /** The approximate heap size of one partition's result. */
     private static final int RESULT_BYTES = 192;
@@ -134,6 +132,7 @@ final class ShareFetchHandlers {
         private final KafkaRequest request;
         private final AcknowledgementBatches acknowledgements;
         private final Map<Uuid, Map<Integer, PartitionData>> results = new LinkedHashMap<>();
+        private CompletionStage<List<Delivery>> acquiredWithSettlements = CompletableFuture.completedFuture(List.of());
 
         SessionExchange(ShareSession session, KafkaRequest request, boolean renews) {
             this.acknowledgements = new AcknowledgementBatches(renews);
@@ -176,11 +175,9 @@ final class ShareFetchHandlers {
             // acknowledges, and the client fetches again.
             boolean mayAcquire =
                     wantsRecords && request.memory().tryAdd((long) session.partitions.size() * RESULT_BYTES);
-            CompletionStage<Void> done = wantsRecords
-                    ? settle().thenCompose(settled -> mayAcquire
-                            ? acquire(data, Math.min(data.maxWaitMs(), WAIT_MILLIS_MAX), ATTEMPTS_MAX)
-                            : backOff(data))
-                    : settle();
+            CompletionStage<Void> done = mayAcquire
+                    ? settleAndAcquire(data)
+                    : wantsRecords ? settle().thenCompose(settled -> backOff(data)) : settle();
             return done.thenApply(unused -> {
                 var response = new ShareFetchResponseData().setAcquisitionLockTimeoutMs(session.leaseMillis);
                 results.forEach((topicId, partitions) -> response.responses()
@@ -213,8 +210,17 @@ final class ShareFetchHandlers {
             });
         }
 
-        /** Applies the acknowledgements. Each of their partitions gets a result. */
         private CompletionStage<Void> settle() {
+            return settle(all -> api.settle(session.group, session.memberId, all, true, request.context()));
+        }
+
+        /**
+         * Applies the acknowledgements. Each of their partitions gets a result.
+         *
+         * @param sender is not called if there are no valid acknowledgements
+         */
+        private CompletionStage<Void> settle(
+                Function<List<Settlement>, CompletionStage<List<SettlementError>>> sender) {
             List<Settlement> settlements = new ArrayList<>();
             // Parallel to the settlements, because the API reports a failure by its index.
             List<PartitionData> owners = new ArrayList<>();
@@ -235,9 +241,8 @@ final class ShareFetchHandlers {
             if (settlements.isEmpty()) {
                 return CompletableFuture.completedFuture(null);
             }
-            return CompletableFuture.completedFuture(api)
-                    .thenCompose(shares ->
-                            shares.settle(session.group, session.memberId, settlements, true, request.context()))
+            return CompletableFuture.completedFuture(settlements)
+                    .thenCompose(sender)
                     .thenAccept(errors -> errors.forEach(one -> notSettled(owners.get(one.index()), one.error())))
                     .exceptionally(thrown -> {
                         ApiError error = request.error(thrown);
@@ -258,15 +263,14 @@ final class ShareFetchHandlers {
                     .setAcknowledgeErrorMessage(request.entryMessage(() -> KafkaErrors.message(error)));
         }
 
-        private CompletionStage<Void> acquire(ShareFetchRequestData data, long waitMillis, int attempts) {
-            long startNanos = System.nanoTime();
+        private CompletionStage<Void> settleAndAcquire(ShareFetchRequestData data) {
             List<SharedPartition> targets = new ArrayList<>();
             for (SessionPartition partition : session.partitions) {
                 resolve(partition, error -> result(partition).setErrorCode(error.code()))
                         .ifPresent(targets::add);
             }
             if (targets.isEmpty()) {
-                return backOff(data);
+                return settle().thenCompose(settled -> backOff(data));
             }
             var subscriber = new ShareSubscriber(
                     session.group,
@@ -278,19 +282,20 @@ final class ShareFetchHandlers {
                     targets,
                     data.maxRecords(),
                     Math.max(1, data.maxBytes()),
-                    Math.max(0, waitMillis),
+                    Math.max(0, Math.min(data.maxWaitMs(), WAIT_MILLIS_MAX)),
                     data.shareAcquireMode() == BATCH_OPTIMIZED);
             ResponseMemoryPool.Reservation memory = request.responseMemory().newReservation();
             request.onResponseWritten(memory::release);
-            return CompletableFuture.completedFuture(api)
-                    .thenCompose(shares -> shares.acquire(subscriber, limits, request.context(), memory))
-                    .thenCompose(deliveries -> {
-                        addRecords(subscriber, deliveries);
-                        long leftMillis = waitMillis - TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
-                        return deliveries.isEmpty() && leftMillis > 0 && attempts > 1 && !request.isAbandoned()
-                                ? acquire(data, leftMillis, attempts - 1)
-                                : CompletableFuture.<Void>completedFuture(null);
+            return settle(all -> {
+                        var exchange = api.settleAndAcquire(subscriber, all, true, limits, request.context(), memory);
+                        acquiredWithSettlements = exchange.acquired();
+                        return exchange.settled();
                     })
+                    .thenCompose(settled -> acquiredWithSettlements)
+                    .thenCompose(deliveries -> deliveries.isEmpty()
+                            ? api.acquire(subscriber, limits, request.context(), memory)
+                            : CompletableFuture.completedFuture(deliveries))
+                    .thenAccept(deliveries -> addRecords(subscriber, deliveries))
                     .exceptionallyCompose(thrown -> {
                         ApiError error = request.error(thrown);
                         targets.forEach(target -> result(target)
