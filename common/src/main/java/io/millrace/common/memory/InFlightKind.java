@@ -100,19 +100,20 @@ public final class InFlightKind {
     }
 
     /**
-     * Counts bytes for a request that has been admitted, and can wait for more. The requests that wait may have used up
-     * the share, so the only one in this kind may take a fifth of the pool regardless. Its end frees their memory.
+     * Counts bytes for a request that has been admitted, and can wait for more. Requests that wait in this way may have
+     * used up their share, or even the overdraft. One request at a time therefore continues regardless: one for each
+     * account within the pool's overdraft, and one in all beyond it.
      */
     public boolean tryContinue(String account, long bytes) {
         synchronized (pool) {
-            boolean isOnlyOne = kind.heldBy(account) == 0 && bytes <= fifth() && pool.used() <= pool.limit() + fifth();
-            return addIf(isOnlyOne || allowsGrowth(account, bytes), account, bytes);
+            boolean isOnlyOne = pool.used() <= pool.limit() + fifth() ? kind.heldBy(account) == 0 : kind.used() == 0;
+            return addIf((isOnlyOne && mayContinueLater(bytes)) || allowsGrowth(account, bytes), account, bytes);
         }
     }
 
-    /** Returns whether {@link #tryContinue} may succeed later, without help from the requests that wait. */
-    public boolean mayContinueLater(String account, long bytes) {
-        return bytes <= fifth() || kind.heldBy(account) > 0;
+    /** Returns whether {@link #tryContinue} is certain to succeed for this size, once the earlier requests have ended. */
+    public boolean mayContinueLater(long bytes) {
+        return bytes <= pool.limit() / 10;
     }
 
     private boolean addIf(boolean isAllowed, String account, long bytes) {

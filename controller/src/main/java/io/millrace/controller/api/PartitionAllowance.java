@@ -74,13 +74,13 @@ public record PartitionAllowance(String owner, long partitionsMax, boolean assig
         return applies && !owner.equals(topic.owner()) ? owner : "";
     }
 
-    /** Returns how many partitions a topic may have, next to the owner's other topics. */
+    /** Returns how many partitions a topic may have, next to the owner's other topics, or all others for a super user. */
     public int remainingFor(String topic, ClusterMetadata metadata) {
         if (equals(UNLIMITED)) {
             return Integer.MAX_VALUE;
         }
         long held = metadata.topics().values().stream()
-                .filter(other -> other.owner().equals(owner) && !other.name().equals(topic))
+                .filter(other -> (owner.isEmpty() || other.owner().equals(owner)) && !other.name().equals(topic))
                 .mapToLong(PartitionAllowance::weightOf)
                 .sum();
         return (int) Math.max(0, Math.min(Integer.MAX_VALUE, partitionsMax - held));

@@ -114,11 +114,11 @@ public final class TopicMemory {
             throw RequestError.FairShareExceeded.ofMemory(kind, payer, addedBytes, full)
                     .asException();
         }
-        // The controller counts the changed topic for the payer, even if another principal owns it.
-        long held = partitionsByOwner.getOrDefault(payer, 0L)
-                + (payer.equals(owner)
-                        ? 0
-                        : existing.map(PartitionAllowance::weightOf).orElse(0L));
+        // This counts the same topics as the controller does. A super user can also expand those of other owners.
+        long held = payer.isEmpty()
+                ? partitionsByOwner.values().stream().mapToLong(Long::longValue).sum()
+                : partitionsByOwner.getOrDefault(payer, 0L)
+                        + (payer.equals(owner) ? 0 : existing.map(PartitionAllowance::weightOf).orElse(0L));
         return new PartitionAllowance(payer, held + availableBytes / bytesPerPartition());
     }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.common.memory.MemoryPool;
+import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import java.util.Collections;
@@ -63,6 +64,17 @@ class TopicMemoryTest {
                 .as("the limit for all concurrent requests together")
                 .isEqualTo(450);
         assertThatThrownBy(() -> memory.allowance("t", 451, Owner.NONE)).hasMessageContaining("=topic_bytes");
+    }
+
+    @Test
+    void superUsersConcurrentRequestsShareTheFreeMemoryAlsoForTopicsOfTenants() {
+        put("t", 1, 1, EVE);
+        put("u", 1, 1, EVE);
+        PartitionAllowance second = memory.allowance("u", 600, Owner.NONE);
+
+        put("t", 600, 1, EVE);
+
+        assertThat(second.remainingFor("u", metadata())).isLessThan(600);
     }
 
     private void put(String name, int partitions, int broker, Owner owner) {

@@ -112,8 +112,11 @@ public final class RequestBudget {
         }
 
         /**
-         * Reserves the memory for the calls of a write to its partitions, and returns whether it is reserved now. The
-         * size of a frame does not show how many partitions it has, so its admission has not covered them.
+         * Reserves the memory for the parsed fields of a write and for its calls to partitions, and returns whether it is
+         * reserved now. The size of a frame does not show how many partitions it has, so its admission has not covered
+         * them.
+         *
+         * @param bytes the total beyond what the admission has covered; nothing is needed if it is not positive
          */
         public synchronized boolean tryReserveCalls(long bytes) {
             if (callBytes < bytes && partitionCalls.tryContinue(account, bytes - callBytes)) {
@@ -124,7 +127,7 @@ public final class RequestBudget {
 
         /** Returns whether to wait if {@link #tryReserveCalls} fails. Otherwise, the request must be refused. */
         public boolean mayReserveCallsLater(long bytes) {
-            return partitionCalls.mayContinueLater(account, bytes);
+            return partitionCalls.mayContinueLater(bytes);
         }
 
         public synchronized void releaseCalls() {

@@ -194,7 +194,8 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
         // The callback must not refer to this object, so that the parsed records are freed during the wait.
         LeaderHints leaders = services.leaders();
         RequestContext caller = context.caller();
-        long grownBytes = (long) produce.sizeBytes() - records.getSerializedSize();
+        // A little growth, such as by the hashes for deduplication, must not fail a write that has been admitted.
+        long grownBytes = produce.sizeBytes() - records.getSerializedSize() * 5L / 4;
         return context.withGrowth(grownBytes, () -> route(valid, produce.with(policy)))
                 .thenApply(reply -> {
                     ProduceResponse.Builder response = respond(valid, produce, (PartitionReply.Produced) reply);

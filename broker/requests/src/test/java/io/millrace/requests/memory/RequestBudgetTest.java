@@ -14,20 +14,33 @@ class RequestBudgetTest {
     void admittedWritesThatHaveFilledTheShareRunOneAtATime() {
         RequestBudget.Charge first = budget.open("eve");
         RequestBudget.Charge second = budget.open("eve");
-        first.takeOver(500);
-        second.takeOver(500);
+        first.takeOver(475);
+        second.takeOver(475);
 
-        assertThat(first.tryReserveCalls(201)).isFalse();
-        assertThat(first.mayReserveCallsLater(201)).isFalse();
-        assertThat(first.tryReserveCalls(150)).isTrue();
-        assertThat(second.tryReserveCalls(150)).isFalse();
-        assertThat(second.mayReserveCallsLater(150)).isTrue();
+        assertThat(first.tryReserveCalls(101)).isFalse();
+        assertThat(first.mayReserveCallsLater(101)).isFalse();
+        assertThat(first.tryReserveCalls(100)).isTrue();
+        assertThat(second.tryReserveCalls(100)).isFalse();
+        assertThat(second.mayReserveCallsLater(100)).isTrue();
         first.releaseCalls();
-        assertThat(second.tryReserveCalls(150)).isTrue();
+        assertThat(second.tryReserveCalls(100)).isTrue();
 
         first.close();
         second.close();
         assertThat(pool.used()).isZero();
+    }
+
+    @Test
+    void oneWriteContinuesEvenIfWaitingFramesHaveExceededTheOverdraft() {
+        RequestBudget.Charge eve = budget.open("eve");
+        RequestBudget.Charge bob = budget.open("bob");
+        eve.takeOver(1_000);
+        bob.takeOver(250);
+
+        assertThat(eve.tryReserveCalls(50)).isTrue();
+        assertThat(bob.tryReserveCalls(50)).isFalse();
+        eve.releaseCalls();
+        assertThat(bob.tryReserveCalls(50)).isTrue();
     }
 
     @Test
