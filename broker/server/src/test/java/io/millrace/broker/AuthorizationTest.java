@@ -150,7 +150,7 @@ class AuthorizationTest {
             entry("DeclareBrokerLost", "{'brokerId':9}"),
             entry("RecoverPartitions", "{'partitions':[{'topic':'$T'}]}"),
             entry("ChangeRole", "{'kind':'STANDBY'}"),
-            entry("UpgradeFeatures", "{'featureLevel':5}"),
+            entry("UpgradeFeatures", "{'featureLevel':6}"),
             entry("AddVoter", "{'brokerId':1}"),
             entry("RemoveVoter", "{'brokerId':9}"),
             entry("AlterBrokerConfig", "{'settings':{'capacity-percent':'100'}}"),

@@ -80,7 +80,8 @@ public record PartitionAllowance(String owner, long partitionsMax, boolean assig
             return Integer.MAX_VALUE;
         }
         long held = metadata.topics().values().stream()
-                .filter(other -> (owner.isEmpty() || other.owner().equals(owner)) && !other.name().equals(topic))
+                .filter(other -> (owner.isEmpty() || other.owner().equals(owner))
+                        && !other.name().equals(topic))
                 .mapToLong(PartitionAllowance::weightOf)
                 .sum();
         return (int) Math.max(0, Math.min(Integer.MAX_VALUE, partitionsMax - held));

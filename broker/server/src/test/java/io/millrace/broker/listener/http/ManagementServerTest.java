@@ -181,7 +181,7 @@ class ManagementServerTest {
     }
 
     @Test
-    void fullQueueRejectsRequestsButNotProbes() throws IOException {
+    void fullQueueRejectsLargeRequestsButNotProbes() throws IOException {
         RequestBudget requests = new RequestBudget(new MemoryPool("in_flight_bytes", 1 << 20));
         var limits = new ManagementServer.Limits(100, LONG, LONG);
         var response = CompletableFuture.completedFuture(HttpResponse.create());
@@ -190,7 +190,8 @@ class ManagementServerTest {
         assertThat(requests.usage().used()).isZero();
 
         requests.open("others").takeOver((1 << 20) / 5 * 6); // the pool with its overdraft
-        assertThat(status(port, post(10, 10))).isEqualTo(429);
+        assertThat(status(port, post(10_000, 10_000))).isEqualTo(429);
+        assertThat(status(port, post(10, 10))).as("a small request").isEqualTo(200);
         assertThat(status(port, get("/ready", "localhost"))).isEqualTo(200);
     }
 
