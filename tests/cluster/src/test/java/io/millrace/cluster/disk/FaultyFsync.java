@@ -17,7 +17,7 @@ import java.util.Map;
  * @param slow every fsync takes {@link #DELAY} longer while this file exists
  */
 record FaultyFsync(Path failing, Path slow) {
-    static final Duration DELAY = Duration.ofMillis(200);
+    static final Duration DELAY = Duration.ofMillis(400);
 
     /** Compiles the library for the brokers that start from now on. Aborts the test if there is no C compiler. */
     static FaultyFsync install(ProcessCluster cluster, Path directory) throws InterruptedException {
