@@ -34,7 +34,6 @@ import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.model.Payload;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -138,7 +137,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     private final ActorRef<MetadataView.State> metadataUpdates;
     private final WritePipeline writes;
     private final CommandQueue commands;
-    private final Map<Object, Deferred> deferred = new HashMap<>();
+    private final Map<Object, Deferred> deferred = new LinkedHashMap<>();
     private final List<Runnable> capacityRemovals = new ArrayList<>();
 
     /** The keys with a violated invariant in this term. Each cost a reload of the log, which limits their number. */

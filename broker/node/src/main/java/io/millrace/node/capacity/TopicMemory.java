@@ -118,7 +118,9 @@ public final class TopicMemory {
         long held = payer.isEmpty()
                 ? partitionsByOwner.values().stream().mapToLong(Long::longValue).sum()
                 : partitionsByOwner.getOrDefault(payer, 0L)
-                        + (payer.equals(owner) ? 0 : existing.map(PartitionAllowance::weightOf).orElse(0L));
+                        + (payer.equals(owner)
+                                ? 0
+                                : existing.map(PartitionAllowance::weightOf).orElse(0L));
         return new PartitionAllowance(payer, held + availableBytes / bytesPerPartition());
     }
 

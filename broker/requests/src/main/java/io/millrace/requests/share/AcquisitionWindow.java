@@ -6,7 +6,6 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +30,9 @@ final class AcquisitionWindow {
         /** Null while it is in flight. */
         private @Nullable List<Delivery> result;
 
+        /** When its messages are returned if they have not been sent. */
+        private long staleAtMillis = Long.MAX_VALUE;
+
         private Slot(AcquireLimits limits, ResponseMemoryPool.Reservation memory) {
             this.limits = limits;
             this.memory = memory;
@@ -45,7 +47,7 @@ final class AcquisitionWindow {
         }
     }
 
-    private final LongSupplier requestIds;
+    private long nextRequestId;
 
     /** Oldest first. The coordinator serves them in this order. */
     private final Deque<Slot> slots = new ArrayDeque<>();
@@ -61,9 +63,9 @@ final class AcquisitionWindow {
     /** Whether the latest acquisition has found fewer messages than it asked for. */
     private boolean hasCaughtUp;
 
-    /** @param requestIds supplies numbers that no other stream of the member uses */
-    AcquisitionWindow(LongSupplier requestIds) {
-        this.requestIds = requestIds;
+    /** @param firstRequestId a random number */
+    AcquisitionWindow(long firstRequestId) {
+        this.nextRequestId = firstRequestId;
     }
 
     void onRequest(ReceiveRequest request) {
@@ -95,23 +97,38 @@ final class AcquisitionWindow {
                 (int) Math.min(Acquisition.BYTES_MAX, freeBytes),
                 WAIT_MILLIS,
                 /* wholeBatches= */ false,
-                requestIds.getAsLong(),
+                nextRequestId,
                 inFlight));
     }
 
     Slot add(AcquireLimits limits, ResponseMemoryPool.Reservation memory) {
         Slot slot = new Slot(limits, memory);
         slots.add(slot);
+        nextRequestId++;
         return slot;
     }
 
     /** Ends an acquisition. One that has failed has no deliveries. */
-    void complete(Slot slot, List<Delivery> deliveries) {
+    void complete(Slot slot, List<Delivery> deliveries, long nowMillis) {
         slot.result = deliveries;
         hasCaughtUp = countMessages(deliveries) < slot.limits.messagesMax();
         if (deliveries.isEmpty()) {
             slots.remove(slot);
+        } else {
+            slot.staleAtMillis = nowMillis + deliveries.get(0).leaseMillis() / 3;
         }
+    }
+
+    /**
+     * Removes and returns the acquisitions whose messages have been unsent for a third of their lease, because the
+     * client does not read. It would count a whole lease from their arrival, and use them after they have expired.
+     */
+    List<Slot> removeStale(long nowMillis) {
+        List<Slot> stale = slots.stream()
+                .filter(slot -> slot.result != null && slot.staleAtMillis <= nowMillis)
+                .toList();
+        slots.removeAll(stale);
+        return stale;
     }
 
     /**

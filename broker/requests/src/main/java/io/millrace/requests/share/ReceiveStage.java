@@ -33,6 +33,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -112,9 +113,9 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
             advance();
         });
 
-        /** Its messages are either sent or returned. */
+        /** Each message that it has acquired is either sent or returned to the group. */
         private final AcquisitionWindow window =
-                new AcquisitionWindow(() -> ThreadLocalRandom.current().nextLong());
+                new AcquisitionWindow(ThreadLocalRandom.current().nextLong());
 
         /** The memory of the messages in the latest response. */
         private ResponseMemoryPool.@Nullable Reservation sentMemory;
@@ -131,8 +132,8 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
         private long nextAcquireTick;
 
         /**
-         * Whether messages have waited for an older acquisition until a tick. That one may be waiting at the
-         * coordinator, for example after a failover has changed their order, and their leases must not expire meanwhile.
+         * Whether the latest tick found unsent messages. They are then sent even if an older acquisition is still in
+         * flight. That one may be waiting at the coordinator, for example because a failover has changed their order.
          */
         private boolean isOverdue;
 
@@ -248,11 +249,11 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
         /** Does whatever the current state allows. Every event ends with it. */
         private void advance() {
             ShareSubscriber member = subscriber;
-            while (member != null && isClosed(in) && window.hasUnsent()) {
-                AcquisitionWindow.Slot unsent =
-                        window.poll(/* inOrder= */ false).orElseThrow();
-                shares.returnUnsent(member, unsent.deliveries(), caller);
-                unsent.memory.release();
+            if (member != null && window.hasUnsent()) {
+                for (AcquisitionWindow.Slot unsent : window.removeStale(isClosed(in) ? Long.MAX_VALUE : nowMillis())) {
+                    shares.returnUnsent(member, unsent.deliveries(), caller);
+                    unsent.memory.release();
+                }
             }
 
             if (isClosed(out)) {
@@ -382,17 +383,21 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
             send(
                     request,
                     deliveries -> {
-                        window.complete(slot, deliveries);
+                        window.complete(slot, deliveries, nowMillis());
                         if (deliveries.isEmpty()) {
                             slot.memory.release();
                         }
                     },
                     thrown -> {
-                        window.complete(slot, List.of());
+                        window.complete(slot, List.of(), nowMillis());
                         nextAcquireTick = ticks + 1;
                         nextHeartbeatTick = ticks; // the coordinator may have changed
                         abortUnlessTransient(thrown);
                     });
+        }
+
+        private long nowMillis() {
+            return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
         }
 
         private void abortUnlessTransient(Throwable thrown) {

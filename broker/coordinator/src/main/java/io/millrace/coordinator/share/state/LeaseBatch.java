@@ -110,10 +110,14 @@ final class LeaseBatch {
         return added;
     }
 
-    /** Returns whether the batch may have key runs. A settlement could not distinguish them from redriven messages. */
+    /**
+     * Returns whether the batch may have key runs. Without retries, one crash would turn a whole run into dead letters.
+     * A settlement could not distinguish a follower from a redriven message with the same offset.
+     */
     boolean acceptsKeyRuns() {
         return request.getAcceptsKeyRuns()
                 && state.settings.keyOrdered()
+                && state.settings.retriesMax() > 0
                 && !isProbe
                 && state.index().redrivenCount == 0;
     }

@@ -107,7 +107,8 @@ final class LeaseManager {
     /** Leases messages. If there are none and the request may wait, it gets the next ones in {@link #serveWaiters}. */
     ShareReply.Acquired acquire(Acquire command, boolean mayWait) {
         LeaseRequest request = LeaseRequest.of(context.memberKey(command.getMemberId()), command);
-        // These get no response yet. If their sender still exists, both would replace each other in a busy loop.
+        // A replaced request returns only when its wait times out. Otherwise, two streams of one member would replace
+        // each other's requests in a busy loop.
         var unused = waiters.removeIf(request.memberId(), request::replaces);
 
         activeMillis.keySet().retainAll(state.cursors.keySet());

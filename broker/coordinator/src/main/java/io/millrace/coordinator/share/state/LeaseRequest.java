@@ -15,6 +15,9 @@ record LeaseRequest(String memberId, Acquire command, Selection selection) {
     /** Bounds the records of one event, and the time for which it holds up the coordinator's other groups. */
     static final int MESSAGES_MAX = 2_000;
 
+    /** Request ids that are closer than this are of the same stream, because each starts at a random number. */
+    private static final long STREAM_DISTANCE_MAX = 1 << 20;
+
     /** The topics and partitions of a request as sets, because each event looks them up for the waiting requests. */
     record Selection(Set<Long> topicIds, Set<PartitionKey> partitions, int messagesMax, boolean asksOneBrokerAtATime) {
         boolean includes(PartitionKey partition) {
@@ -40,7 +43,11 @@ record LeaseRequest(String memberId, Acquire command, Selection selection) {
      * when the consumer has moved to another broker, or when its broker sends a request again.
      */
     boolean replaces(LeaseRequest earlier) {
+        // After a failover, the requests of a stream can arrive out of order.
+        long distance = earlier.command.getRequestId() - command.getRequestId();
+        boolean isLaterInSameStream = distance > 0 && distance < STREAM_DISTANCE_MAX;
         return selection.partitions().equals(earlier.selection.partitions())
+                && !isLaterInSameStream
                 && !command.getRequestsInFlightList().contains(earlier.command.getRequestId());
     }
 }

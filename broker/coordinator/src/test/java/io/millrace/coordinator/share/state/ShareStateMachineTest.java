@@ -323,7 +323,7 @@ class ShareStateMachineTest {
         send(ShareCommands.leave("g", "left"));
         var disconnected = await(ShareCommands.acquire("g", "kafka", 5, 1, 7));
         send(ShareCommands.endSession("g", "kafka", 7, true));
-        var onDeadBroker = await(pipelined("moved", 1));
+        var onDeadBroker = await(pipelined("moved", 1L << 40));
         var oldest = await(pipelined("moved", 2));
         var lostWithItsConnection = await(pipelined("moved", 3, 2L));
         var repeated = await(pipelined("moved", 3, 2L));
@@ -371,6 +371,26 @@ class ShareStateMachineTest {
 
         assertThat(acquireRuns("a", 7)).containsExactly("0#1", "+1#1", "+2#1", "10#1", "+11#1", "+12#1", "20#1");
         assertThat(acquireRuns("b", 7)).isEmpty();
+    }
+
+    @Test
+    void groupWithoutRetriesHasNoKeyRuns() {
+        produce(1, 10);
+        join(Map.of("ordering", "key", "max.retries", "0"));
+
+        assertThat(acquireRuns("a", 7)).containsExactly("0#1");
+    }
+
+    @Test
+    void requestsThatArriveOutOfOrderAllWait() {
+        join(Map.of());
+        var second = await(pipelined("a", 2, 1L));
+        var first = await(pipelined("a", 1));
+
+        produce(0, 2);
+        completeScans();
+
+        assertThat(List.of(second.get(), first.get())).containsExactly(List.of(0L), List.of(1L));
     }
 
     @Test

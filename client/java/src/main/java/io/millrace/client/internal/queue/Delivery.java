@@ -231,6 +231,8 @@ final class Delivery implements QueueMessage {
             consumer.leaseFailures.warn("The lease of {} has expired, so it will be delivered again", this);
             abandon(leaseError("is no longer leased, because the lease could not be renewed within "
                     + TimeUnit.NANOSECONDS.toMillis(leaseNanos) + " ms (lease.ms)"));
+        } else if (follower != null && nowNanos - leasedAtNanos >= leaseNanos) {
+            dropFollowers(); // If the acknowledgement has not arrived, their leases end with this one.
         }
     }
 

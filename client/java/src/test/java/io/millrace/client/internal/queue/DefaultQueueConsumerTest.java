@@ -118,6 +118,25 @@ class DefaultQueueConsumerTest {
     }
 
     @Test
+    void keyRunEndsWithTheLeaseOfAnUnconfirmedEarlierMessage() {
+        QueueConsumer queue = open(QueueSettings.DEFAULT.withPrefetch(3).withKeyRuns(true));
+        var received = queue.receiveAsync(1);
+        runTasks();
+        stream.deliver(/* isKeyRun= */ true, 0, 1);
+        QueueMessage first = received.join().get(0);
+        advance(Duration.ofSeconds(5));
+        var unused = first.renew(); // Its lease now ends at 35 s, and that of the follower at 40 s after a renewal.
+        advance(Duration.ofSeconds(7));
+
+        confirming = false;
+        unused = first.ack();
+        QueueMessage second = queue.receiveAsync(1).join().get(0);
+        advance(Duration.ofSeconds(24));
+
+        assertThat(second.ack()).isCompletedExceptionally();
+    }
+
+    @Test
     void workerSendsItsAcknowledgementAndItsNextCreditInOneRequest() throws InterruptedException {
         QueueConsumer queue = open(QueueSettings.DEFAULT);
         var unused = queue.processAsync(message -> {});
