@@ -252,7 +252,8 @@ final class Acquisition {
             Source source = new Source(lease.location().partition(), lease.keyRunOffset());
             if (brokenRuns.contains(source)) {
                 continue; // The coordinator takes it back together with the unread message before it.
-            } else if (records.get(i) == MessageReader.Missing.DELETED) {
+            }
+            if (records.get(i) == MessageReader.Missing.DELETED) {
                 lost.add(lease);
             } else if (records.get(i) == MessageReader.Missing.UNREAD) {
                 unread.add(lease);

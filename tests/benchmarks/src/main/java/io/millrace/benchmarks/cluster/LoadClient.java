@@ -73,9 +73,12 @@ public interface LoadClient extends AutoCloseable {
         }
 
         @Override
-        public void close() throws Exception {
-            try (consumer) {
+        public void close() {
+            try {
                 producer.close();
+                consumer.close();
+            } catch (Exception e) {
+                throw new IllegalStateException("cannot close the pipeline", e);
             }
         }
     }
