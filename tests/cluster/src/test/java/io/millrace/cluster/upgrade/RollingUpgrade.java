@@ -19,7 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** A rolling upgrade from 2.2.0, a rollback and a second upgrade, under the audited workloads of {@code bin/chaos}. */
+/** A rolling upgrade from 3.0.0, a rollback and a second upgrade, under the audited workloads of {@code bin/chaos}. */
 final class RollingUpgrade {
     private static final int PARTITIONS = 3;
     private static final int RECORDS_PER_SECOND = 12;
@@ -139,7 +139,7 @@ final class RollingUpgrade {
 
     private void checkMixedCluster(int newBroker) throws Exception {
         String through = " -b " + addresses.get(newBroker - 1);
-        cluster.expect(1, "upgrade or unregister it first", "cluster features upgrade --level 5" + through);
+        cluster.expect(1, "upgrade or unregister it first", "cluster features upgrade --level 6" + through);
         cluster.expect(0, "importer", SET_QUOTA + through);
         cluster.expect(0, "{\"amount\":250}", "consume payments --from-beginning --until-end" + through);
     }
