@@ -10,10 +10,11 @@ import java.util.Set;
 import java.util.function.LongUnaryOperator;
 
 /**
- * The decisions of a leader whose producer state is above its share, in one term. It evicts the oldest state, but never
+ * The decisions of a leader whose producer state is above its share. It evicts the oldest state, but never
  * recent state. If that is not enough, it refuses the writes that would add more. Pure, and not thread-safe.
  *
  * <p>Ages count from the start of the term at the earliest, because an election is when clients retry old batches.
+ * Only a leader that stops and starts again in the same process keeps its planner.
  */
 public final class EvictionPlanner {
 

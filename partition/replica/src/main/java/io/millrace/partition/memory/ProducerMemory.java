@@ -70,7 +70,8 @@ public final class ProducerMemory {
     private final UnaryOperator<String> ownerOfTopic;
     private final Set<Account> accounts = ConcurrentHashMap.newKeySet();
     private final Set<Account> waitingLeaders = ConcurrentHashMap.newKeySet();
-    private final ResumeGuards resumeGuards = new ResumeGuards();
+    private final StoppedReplicaCache<ResumeGuard> resumeGuards = new StoppedReplicaCache<>(1_000, ResumeGuard::new);
+    private final StoppedReplicaCache<EvictionPlanner> planners;
 
     /** The largest write or load of each owner that has not fit since the last call of {@link #shares}. */
     private final Map<String, Long> refusedBytes = new ConcurrentHashMap<>();
@@ -85,6 +86,7 @@ public final class ProducerMemory {
     public ProducerMemory(MemoryPool pool, Limits limits, UnaryOperator<String> ownerOfTopic) {
         this.kind = pool.kind(KIND);
         this.limits = limits;
+        this.planners = new StoppedReplicaCache<>(5_000, () -> new EvictionPlanner(limits.retryAgeMillis()));
         this.ownerOfTopic = ownerOfTopic;
     }
 
@@ -95,12 +97,12 @@ public final class ProducerMemory {
         return account;
     }
 
-    public ResumeGuards resumeGuards() {
+    /**
+     * Returns the guards of stopped replicas. A leader can passivate between its rejection of a batch and the retry.
+     * With a new guard for each run, it could reject every attempt as the first one.
+     */
+    public StoppedReplicaCache<ResumeGuard> resumeGuards() {
         return resumeGuards;
-    }
-
-    public long retryAgeMillis() {
-        return limits.retryAgeMillis();
     }
 
     public long usedBytes() {
@@ -222,8 +224,7 @@ public final class ProducerMemory {
      * could be unavailable for as long as others are in use, because some state can never be evicted.
      *
      * <p>They belong to the owner with the most state. Followers stop first, because they serve no writes. The leaders
-     * that were loaded last are next, and at most a quarter stop at a time. A stop resets the age of the producer
-     * state, so the other leaders must keep running until their state is old enough to be evicted.
+     * that were loaded last are next, and at most a quarter stop at a time. Only a running leader can evict state.
      */
     public synchronized List<ReplicaId> replicasToStop(long monotonicMillis) {
         Map<String, Long> waitingByOwner = waitingLeaders.stream()
@@ -353,6 +354,21 @@ public final class ProducerMemory {
             replicaBrokersIfLeader = brokerIds;
             if (!isLeader()) {
                 waitingLeaders.remove(this);
+            }
+        }
+
+        /** Returns the planner for a new leader. It continues with the ages that the replica knew when it stopped. */
+        public EvictionPlanner takePlanner() {
+            return planners.take(replica);
+        }
+
+        /**
+         * Keeps the planner of a leader that stops. Otherwise the state of leaders that take turns would never become
+         * old enough to be evicted.
+         */
+        public void keepPlanner(EvictionPlanner planner) {
+            if (!isSmallWith(0)) {
+                planners.keep(replica, planner);
             }
         }
 

@@ -31,7 +31,7 @@ public final class ResumeGuard {
 
     private long ledTerm;
 
-    boolean expectsRetry() {
+    public boolean expectsRetry() {
         return !rejected.isEmpty();
     }
 

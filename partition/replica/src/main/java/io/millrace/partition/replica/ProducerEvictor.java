@@ -32,7 +32,6 @@ final class ProducerEvictor {
     private final WriteAdmission admission;
     private final LongSupplier monotonicMillis;
     private final ProducerMemory.Account account;
-    private final long retryAgeMillis;
 
     private List<Integer> brokers = List.of();
     /** Null unless the replica leads. */
@@ -52,7 +51,6 @@ final class ProducerEvictor {
         this.producerState = producerState;
         this.admission = admission;
         this.monotonicMillis = context.monotonicMillis();
-        this.retryAgeMillis = context.producerMemory().retryAgeMillis();
         this.account = account;
     }
 
@@ -70,7 +68,7 @@ final class ProducerEvictor {
     }
 
     void onRoleChanged() {
-        planner = state.isLeader() ? new EvictionPlanner(retryAgeMillis) : null;
+        planner = state.isLeader() ? account.takePlanner() : null;
         account.setLedBrokers(state.isLeader() ? brokers : List.of());
         admission.refuse(Set.of());
     }
@@ -92,6 +90,9 @@ final class ProducerEvictor {
     }
 
     void close() {
+        if (planner != null) {
+            account.keepPlanner(planner);
+        }
         account.close();
     }
 }

@@ -391,6 +391,22 @@ class ProducerMemoryTest {
     }
 
     @Test
+    void stateAgesWhileItsLeaderIsStopped() {
+        Partition partition = new Partition(Optional.empty());
+        IntStream.range(0, 2_000).forEach(producer -> partition.write(producer, 0));
+        partition.stop();
+        pool.kind("topics").add("User:eve", POOL_BYTES / 2);
+        checkAfter(2 * RETRY_AGE_MILLIS);
+
+        partition.start("eve");
+        partition.write(1_999, 1);
+        settleAfter(0);
+
+        assertThat(partition.knows(0)).isFalse();
+        assertThat(partition.knows(1_999)).isTrue();
+    }
+
+    @Test
     void bytesOfAnEvictionNeverChange() {
         byte[] stored = HexFormat.of().parseHex("010000000000000007ffffffffffffffff");
 
@@ -417,9 +433,9 @@ class ProducerMemoryTest {
     /** A leader that commits each entry at once. */
     private final class Partition {
         final List<LogUpdate> log = new ArrayList<>();
-        final EvictionPlanner planner = new EvictionPlanner(memory.retryAgeMillis());
         final ProducerState state;
-        final ProducerMemory.Account account;
+        ProducerMemory.Account account;
+        EvictionPlanner planner;
         Set<StateGrowth> refused = Set.of();
         long offset;
 
@@ -429,8 +445,19 @@ class ProducerMemoryTest {
 
         Partition(String topic, Optional<DedupBounds> bounds) {
             state = new ProducerState(bounds);
+            start(topic);
+        }
+
+        void start(String topic) {
             account = memory.open(replicaOf(topic, 0), this::onShare);
             account.setLedBrokers(List.of(1));
+            account.setSize(state.retryBytes(), state.transactions().heapBytes());
+            planner = account.takePlanner();
+        }
+
+        void stop() {
+            account.keepPlanner(planner);
+            account.close();
         }
 
         void onShare(long bytes, long millis) {

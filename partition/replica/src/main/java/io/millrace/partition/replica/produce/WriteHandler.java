@@ -3,7 +3,7 @@ package io.millrace.partition.replica.produce;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.partition.memory.ResumeGuard;
-import io.millrace.partition.memory.ResumeGuards;
+import io.millrace.partition.memory.StoppedReplicaCache;
 import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.metrics.PublishedOffsets;
 import io.millrace.partition.metrics.ReplicaMetrics;
@@ -102,7 +102,7 @@ public final class WriteHandler {
     private final LoadMeter load;
     private final ProposalBatcher proposals;
     private final AdmissionSequencer sequencer = new AdmissionSequencer();
-    private final ResumeGuards resumeGuards;
+    private final StoppedReplicaCache<ResumeGuard> resumeGuards;
     private final ResumeGuard resumeGuard;
 
     private final WriteFence fence;
@@ -126,7 +126,7 @@ public final class WriteHandler {
             ReplicaMetrics metrics,
             LoadMeter load,
             Supplier<ClusterRole> clusterRole,
-            ResumeGuards resumeGuards) {
+            StoppedReplicaCache<ResumeGuard> resumeGuards) {
         this.resumeGuards = resumeGuards;
         this.resumeGuard = resumeGuards.take(replica.id());
         this.fence = new WriteFence(clusterRole, load::seal);
@@ -401,7 +401,9 @@ public final class WriteHandler {
 
     /** Called when the replica's actor has terminated. */
     public void close() {
-        resumeGuards.release(replica.id(), resumeGuard);
+        if (resumeGuard.expectsRetry()) {
+            resumeGuards.keep(replica.id(), resumeGuard);
+        }
     }
 
     /** Updates the queued bytes metric. Must be called whenever requests may have left the queue. */

@@ -1,0 +1,33 @@
+package io.millrace.partition.memory;
+
+import io.millrace.partition.routing.ReplicaId;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.function.Supplier;
+
+/** A bounded cache of an object that a stopped replica leaves for its next run in this process. Thread-safe. */
+public final class StoppedReplicaCache<T> {
+    private final int entriesMax;
+    private final Supplier<T> factory;
+    private final Map<ReplicaId, T> entries = new LinkedHashMap<>();
+
+    /** @param entriesMax beyond this, the oldest entry is dropped */
+    StoppedReplicaCache(int entriesMax, Supplier<T> factory) {
+        this.entriesMax = entriesMax;
+        this.factory = factory;
+    }
+
+    /** Removes and returns the object of the replica's last run, or creates a new one. */
+    public synchronized T take(ReplicaId replica) {
+        T kept = entries.remove(replica);
+        return kept == null ? factory.get() : kept;
+    }
+
+    /** Keeps the object of a replica that has stopped, and no longer uses it. */
+    public synchronized void keep(ReplicaId replica, T object) {
+        entries.put(replica, object);
+        if (entries.size() > entriesMax) {
+            entries.remove(entries.keySet().iterator().next());
+        }
+    }
+}
