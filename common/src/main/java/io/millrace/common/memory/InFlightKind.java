@@ -92,7 +92,7 @@ public final class InFlightKind {
         }
     }
 
-    /** Counts bytes for a request that cannot wait any more, unless the overdraft is used up. */
+    /** Counts bytes that already exist, unless the overdraft is used up. */
     public boolean tryOverdraw(String account, long bytes) {
         synchronized (pool) {
             return addIf(leftOfOverdraft(account) >= 0, account, bytes);
@@ -106,14 +106,15 @@ public final class InFlightKind {
      */
     public boolean tryContinue(String account, long bytes) {
         synchronized (pool) {
-            boolean isOnlyOne = pool.used() <= pool.limit() + fifth() ? kind.heldBy(account) == 0 : kind.used() == 0;
+            boolean isOnlyOne =
+                    pool.used() + bytes <= pool.limit() + fifth() ? kind.heldBy(account) == 0 : kind.used() == 0;
             return addIf((isOnlyOne && mayContinueLater(bytes)) || allowsGrowth(account, bytes), account, bytes);
         }
     }
 
     /** Returns whether {@link #tryContinue} is certain to succeed for this size, once the earlier requests have ended. */
     public boolean mayContinueLater(long bytes) {
-        return bytes <= pool.limit() / 10;
+        return bytes <= pool.limit() / 2;
     }
 
     private boolean addIf(boolean isAllowed, String account, long bytes) {

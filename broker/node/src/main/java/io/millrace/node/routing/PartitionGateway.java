@@ -16,7 +16,6 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,6 +43,7 @@ public final class PartitionGateway {
     private final boolean isPrepaid;
 
     private final InFlightKind requests;
+    private final ExpansionMemory expansions;
     private final InFlightKind calls;
     private final InFlightKind waitingFetches;
     private final Capacity pendingBytes;
@@ -97,6 +97,7 @@ public final class PartitionGateway {
         this.payer = null;
         this.isPrepaid = false;
         this.requests = InFlightKind.requests(inFlight);
+        this.expansions = new ExpansionMemory(requests);
         this.calls = InFlightKind.partitionCalls(inFlight);
         this.waitingFetches = InFlightKind.waitingFetches(inFlight);
         this.pendingBytes = new Capacity("pending_bytes", pendingBytesMax);
@@ -112,6 +113,7 @@ public final class PartitionGateway {
             boolean isPrepaid) {
         this.isPrepaid = isPrepaid;
         this.requests = shared.requests;
+        this.expansions = shared.expansions;
         this.calls = shared.calls;
         this.waitingFetches = shared.waitingFetches;
         this.clientListener = clientListener;
@@ -275,24 +277,14 @@ public final class PartitionGateway {
         return kind.tryGrow(owner.account(), bytes);
     }
 
-    /**
-     * Sends records that have grown since the caller paid for them, for example by decompression.
-     *
-     * @throws io.millrace.node.error.ApiException OVERLOADED if there is no memory for the additional bytes
-     */
-    public <T> T withGrowth(long bytes, Supplier<T> send) {
-        if (!isPrepaid || bytes <= 0) {
-            return send.get();
-        }
-        String account = owner().account();
-        if (!requests.tryOverdraw(account, bytes)) {
-            throw RequestError.Overloaded.ofMemory(requests.kind(), account).asException();
-        }
-        try {
-            return send.get();
-        } finally {
-            requests.add(account, -bytes); // The call counts them now.
-        }
+    /** Opens the charge for what the broker adds to the records of one write. The caller must close it. */
+    public ExpansionMemory.Charge openExpansion() {
+        return expansions.open(owner().account());
+    }
+
+    /** Returns whether this is the {@link #prepaid} view. */
+    public boolean isPrepaid() {
+        return isPrepaid;
     }
 
     private void release(Owner owner, Capacity pending, int size) {

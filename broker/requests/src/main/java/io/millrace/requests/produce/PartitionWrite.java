@@ -1,9 +1,11 @@
 package io.millrace.requests.produce;
 
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.coordinator.transaction.state.Participants;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.node.error.RequestError;
+import io.millrace.node.routing.ExpansionMemory;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.node.security.quota.Throttle;
@@ -29,6 +31,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongConsumer;
@@ -37,7 +40,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The admission of one request's records for one partition. The steps appear in the order in which they run: authorize,
  * throttle, order, validate, route and respond. All but the last run on the caller's thread, unless the write has to
- * wait for its quota, a schema or its transaction.
+ * wait for its quota, a schema, memory or its transaction.
  */
 final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, ProduceResponse> {
     private static final long NOTHING_WRITTEN = -1;
@@ -51,6 +54,9 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
     /** The limit on {@link WriteRequest#work}. The client sends the remaining partitions again. */
     private static final long REQUEST_WORK_MAX = 128 << 20;
 
+    private static final CompletableFuture<ValidatedProduce> NOT_STARTED =
+            CompletableFuture.failedFuture(new CancellationException());
+
     private final WriteServices services;
     private final WriteRequest request;
     private final WriteContext context;
@@ -58,9 +64,13 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
     private final Optional<TransactionalWrite> transaction;
     private final SequencePolicy policy;
     private final ResponseMemoryPool.Reservation responseMemory;
+    private final ExpansionMemory.Charge expansion;
 
     /** Gets the log append time of the first batch, if it has one. */
     private final LongConsumer onStamped;
+
+    /** The validation that has started. It continues even if the write is refused because it cannot wait for it. */
+    private CompletableFuture<ValidatedProduce> validation = NOT_STARTED;
 
     PartitionWrite(
             WriteServices services,
@@ -77,6 +87,7 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
         this.transaction = transaction;
         this.policy = policy;
         this.responseMemory = responseMemory;
+        this.expansion = context.openExpansion();
         this.onStamped = onStamped;
     }
 
@@ -135,7 +146,15 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
 
     /** Calls {@link #validate} and {@link #send} after the context's earlier writes to the topic. */
     private CompletionStage<ProduceResponse> order() {
-        return context.sequencer().submit(records.getTopic(), this, services.executor());
+        ExpansionMemory.Charge charge = expansion; // The callback must not keep the records in memory.
+        try {
+            return context.sequencer()
+                    .submit(records.getTopic(), this, services.executor())
+                    .whenComplete((response, thrown) -> charge.close());
+        } catch (RuntimeException refusedWait) {
+            var unused = validation.whenComplete((valid, thrown) -> charge.close());
+            throw refusedWait;
+        }
     }
 
     @Override
@@ -153,6 +172,37 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
 
     @Override
     public CompletableFuture<ValidatedProduce> validate() {
+        validation = validateRecords()
+                .thenCompose(valid -> expansion.tryAdd(unpaidBytes(valid))
+                        ? CompletableFuture.completedFuture(valid)
+                        : validateInTurn());
+        return validation;
+    }
+
+    /** Validates the records again when there is memory for the result. */
+    private CompletableFuture<ValidatedProduce> validateInTurn() {
+        return expansion
+                .awaitTurn()
+                .thenComposeAsync(
+                        turn -> {
+                            checkAfterWait();
+                            return validateRecords();
+                        },
+                        Tenant.current().on(services.executor()))
+                .thenApply(valid -> {
+                    expansion.addInTurn(unpaidBytes(valid));
+                    return valid;
+                });
+    }
+
+    /** Returns by how much the records have outgrown their admission. Otherwise, the gateway checks their size. */
+    private long unpaidBytes(ValidatedProduce valid) {
+        PartitionRequest.Produce produce = valid.produce();
+        // A little growth, such as by the hashes for deduplication, is not worth a wait.
+        return produce != null && context.isPrepaid() ? produce.sizeBytes() - records.getSerializedSize() * 5L / 4 : 0;
+    }
+
+    private CompletableFuture<ValidatedProduce> validateRecords() {
         boolean isKafka = request.protocol == WriteRequest.Protocol.KAFKA;
         if (isKafka && request.work.get() >= REQUEST_WORK_MAX) {
             throw new RequestError.Overloaded(
@@ -194,14 +244,13 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
         // The callback must not refer to this object, so that the parsed records are freed during the wait.
         LeaderHints leaders = services.leaders();
         RequestContext caller = context.caller();
-        // A little growth, such as by the hashes for deduplication, must not fail a write that has been admitted.
-        long grownBytes = produce.sizeBytes() - records.getSerializedSize() * 5L / 4;
-        return context.withGrowth(grownBytes, () -> route(valid, produce.with(policy)))
-                .thenApply(reply -> {
-                    ProduceResponse.Builder response = respond(valid, produce, (PartitionReply.Produced) reply);
-                    leaders.remoteLeader(valid.target(), caller).ifPresent(response::setLeader);
-                    return response.build();
-                });
+        CompletionStage<PartitionReply> routed = route(valid, produce.with(policy));
+        expansion.release();
+        return routed.thenApply(reply -> {
+            ProduceResponse.Builder response = respond(valid, produce, (PartitionReply.Produced) reply);
+            leaders.remoteLeader(valid.target(), caller).ifPresent(response::setLeader);
+            return response.build();
+        });
     }
 
     /**

@@ -3,6 +3,7 @@ package io.millrace.requests.produce;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.routing.ExpansionMemory;
 import io.millrace.node.routing.PartitionCall;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
@@ -97,9 +98,14 @@ public final class WriteContext {
         return responseMemory.isClosed();
     }
 
-    /** See {@link PartitionGateway#withGrowth}. */
-    <T> T withGrowth(long bytes, Supplier<T> send) {
-        return gateway.withGrowth(bytes, send);
+    /** See {@link PartitionGateway#openExpansion}. */
+    ExpansionMemory.Charge openExpansion() {
+        return gateway.openExpansion();
+    }
+
+    /** Returns whether the listener has charged the records, at the size that they have in their request. */
+    boolean isPrepaid() {
+        return gateway.isPrepaid();
     }
 
     /** Creates a reservation for one response. */

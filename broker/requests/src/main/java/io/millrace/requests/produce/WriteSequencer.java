@@ -10,7 +10,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 
 /**
- * The order of one call's writes. While a write waits for schemas, the later writes to its topic wait behind it. If the
+ * The order of one call's writes. While a write waits for schemas or memory, the later writes to its topic wait behind it. If the
  * registry is unavailable, they fail with it, so that they do not overtake its retry. Writes are submitted
  * sequentially, and continue on any thread.
  */

@@ -13,7 +13,7 @@ import java.util.function.Supplier;
 /**
  * What the admission of a write depends on.
  *
- * @param executor continues the writes that have waited for a schema
+ * @param executor continues the writes that have waited for a schema or for memory
  */
 public record WriteServices(
         AccessControl access,

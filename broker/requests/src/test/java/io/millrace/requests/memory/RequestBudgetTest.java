@@ -17,9 +17,9 @@ class RequestBudgetTest {
         first.takeOver(475);
         second.takeOver(475);
 
-        assertThat(first.tryReserveCalls(101)).isFalse();
-        assertThat(first.mayReserveCallsLater(101)).isFalse();
-        assertThat(first.tryReserveCalls(100)).isTrue();
+        assertThat(first.tryReserveCalls(501)).isFalse();
+        assertThat(first.mayReserveCallsLater(501)).isFalse();
+        assertThat(first.tryReserveCalls(500)).isTrue();
         assertThat(second.tryReserveCalls(100)).isFalse();
         assertThat(second.mayReserveCallsLater(100)).isTrue();
         first.releaseCalls();

@@ -125,9 +125,28 @@ final class HonestWorkloads {
      * fail, although those for many partitions need more memory than their size shows.
      */
     void burstOfLargeRequests(int producers, int partitions) throws Exception {
+        Topic topic = server.createTopic("burst-" + partitions, partitions);
+        burst(producers, topic.plainWrite(LARGE_REQUEST_BYTES / partitions));
+    }
+
+    /** A burst of small requests that become large, because their topic stores records without compression. */
+    void burstOfCompressedRequests(int producers) throws Exception {
+        Topic topic = server.createTopic("uncompressed", 4);
+        configure(topic, "compression.type", "uncompressed");
+        burst(producers, topic.compressedWrite(LARGE_REQUEST_BYTES));
+    }
+
+    private void configure(Topic topic, String name, String value) throws Exception {
+        var change = new AlterConfigOp(new ConfigEntry(name, value), AlterConfigOp.OpType.SET);
+        server.admin()
+                .incrementalAlterConfigs(
+                        Map.of(new ConfigResource(ConfigResource.Type.TOPIC, topic.name()), List.of(change)))
+                .all()
+                .get();
+    }
+
+    private void burst(int producers, AbstractRequest large) throws Exception {
         int requests = 3;
-        AbstractRequest large =
-                server.createTopic("burst-" + partitions, partitions).plainWrite(LARGE_REQUEST_BYTES / partitions);
         byte[] frame = Connection.frameOf(large);
         CountDownLatch connected = new CountDownLatch(producers);
         Connection.forEach(server, producers, producers, (connection, item) -> {
@@ -145,11 +164,7 @@ final class HonestWorkloads {
     /** Each producer writes two large records, while the readers fetch one of them again and again. */
     void largeRecordsWithReaders(int producers, int readers, int recordBytes) throws Exception {
         Topic topic = server.createTopic("large", 1);
-        var limit = new AlterConfigOp(new ConfigEntry("max.message.bytes", "5000000"), AlterConfigOp.OpType.SET);
-        server.admin()
-                .incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.TOPIC, "large"), List.of(limit)))
-                .all()
-                .get();
+        configure(topic, "max.message.bytes", "5000000");
         AbstractRequest write = topic.plainWrite(recordBytes);
         try (Connection connection = server.connect()) {
             connection.callWithRetries(write);

@@ -26,6 +26,11 @@ record Topic(String name, Uuid id, int partitions) {
         return write(() -> MemoryRecords.withRecords(Compression.NONE, recordOf(valueBytes)));
     }
 
+    /** Like {@link #plainWrite}, with records that compress to a few percent of their size. */
+    AbstractRequest compressedWrite(int valueBytes) {
+        return write(() -> MemoryRecords.withRecords(Compression.gzip().build(), recordOf(valueBytes)));
+    }
+
     AbstractRequest idempotentWrite(long producerId, int sequence) {
         return write(() ->
                 MemoryRecords.withIdempotentRecords(Compression.NONE, producerId, (short) 0, sequence, recordOf(1)));
