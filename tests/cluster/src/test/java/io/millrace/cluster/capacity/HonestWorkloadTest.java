@@ -59,7 +59,7 @@ class HonestWorkloadTest {
                                 "offset-metadata",
                                 (server, on, size) -> on.grow(s -> new Dimension.Offsets(s, 50, 4_000), 5_000L * size)),
                         new Workload(
-                                "idle-consumers", (server, on, size) -> on.idleConsumers(25 * size, 500, 1_250 * size)),
+                                "idle-consumers", (server, on, size) -> on.idleConsumers(75 * size, 500, 1_250 * size)),
                         new Workload(
                                 "transactional-ids",
                                 (server, on, size) -> on.grow(Dimension.TransactionalIds::new, 7_500L * size)),
@@ -71,7 +71,7 @@ class HonestWorkloadTest {
                             on.burstOfLargeRequests(50 * size, 1);
                             on.burstOfLargeRequests(50 * size, 100);
                             on.burstOfLargeRequests(25 * size, 500);
-                            on.burstOfCompressedRequests(15 * size);
+                            on.burstOfCompressedRequests(5 * size);
                         }),
                         new Workload("share-groups", (server, on, size) -> on.shareGroups(750 * size)),
                         new Workload("pattern", (server, on, size) -> {

@@ -131,7 +131,7 @@ final class HonestWorkloads {
 
     /** A burst of small requests that become large, because their topic stores records without compression. */
     void burstOfCompressedRequests(int producers) throws Exception {
-        Topic topic = server.createTopic("uncompressed", 4);
+        Topic topic = server.createTopic("uncompressed", 20);
         configure(topic, "compression.type", "uncompressed");
         burst(producers, topic.compressedWrite(LARGE_REQUEST_BYTES));
     }

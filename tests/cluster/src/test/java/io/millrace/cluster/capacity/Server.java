@@ -102,6 +102,8 @@ final class Server implements AutoCloseable {
                 .get();
         Topic topic = new Topic(name, id, partitions);
         try (Connection connection = connect()) {
+            // A write that fails in some partitions would be repeated in all. Kafka needs a moment to open them.
+            connection.callWithRetries(topic.fetch(0, 0));
             connection.callWithRetries(topic.plainWrite(1));
         }
         return topic;

@@ -54,12 +54,16 @@ record Topic(String name, Uuid id, int partitions) {
 
     /** Returns a fetch without a session, as librdkafka sends it, from the offset after the first record. */
     AbstractRequest idleFetch(int waitMillis) {
+        return fetch(1, waitMillis);
+    }
+
+    AbstractRequest fetch(long offset, int waitMillis) {
         var topic = new FetchRequestData.FetchTopic()
                 .setTopic(name)
                 .setPartitions(indexes()
                         .mapToObj(i -> new FetchRequestData.FetchPartition()
                                 .setPartition(i)
-                                .setFetchOffset(1)
+                                .setFetchOffset(offset)
                                 .setPartitionMaxBytes(1 << 20))
                         .toList());
         return new FetchRequest(
