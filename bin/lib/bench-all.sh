@@ -14,6 +14,9 @@ suite streams 45 '--seconds 5 --warm-up 2 --first-warm-up 120 --megabytes 500' "
   --systems millrace,millrace-kafka,millrace-generated,millrace-secure,kafka,kafka-flushed,nats \
   --scenarios read-12p,latency,1KiB-1p,1KiB-12p --only=1KiB-1p=millrace,kafka \
   --only={read-12p,latency}=millrace,millrace-generated,kafka,nats
+suite delivery 45 '--seconds 5 --warm-up 1 --first-warm-up 90' "$brief" delivery
+suite cold-delivery 2 '--runs 1 --seconds 10' '--seconds 1' \
+  delivery --systems millrace,nats-flushed --scenarios queue-100 --warm-up 0 --first-warm-up 0
 suite keyed 25 '--seconds 7 --warm-up 2 --first-warm-up 120' "$brief" \
   --systems millrace-kafka,kafka,kafka-flushed --scenarios keyed-12p,keyed-100p,keyed-1000p,keyed-delivery \
   --only=keyed-{1000p,delivery}=millrace-kafka,kafka
@@ -42,7 +45,7 @@ usage() {
 Usage: bin/bench all [--out DIR] [--quick] [--report] [SUITE...]
 
 Runs the named suites, or else those that have not yet succeeded in DIR. Then writes benchmark-results.md and
-benchmarks.svg from all results in DIR, and copies them to docs if every suite has run. The results of 'batching' also
+its charts from all results in DIR, and copies them to docs if every suite has run. The results of 'batching' also
 go into docs/guides/batching.md. The exit code is 1 if a suite failed.
 
   --out DIR   relative to the checkout; default: tests/benchmarks/target/all, or all-quick beside it
@@ -112,8 +115,8 @@ if [ -z "$quick" ] && grep -qsx ok "$directory/batching/outcome.txt"; then
   echo "== updated $guide"
 fi
 if [ -z "$quick" ] && ! grep -q 'is incomplete: not run' "$directory/benchmark-results.md"; then
-  cp "$directory"/{benchmark-results.md,benchmarks.svg} docs
+  cp "$directory"/{benchmark-results.md,benchmarks.svg,delivery.svg} docs
   directory+=" and docs"
 fi
-echo "== benchmark-results.md and benchmarks.svg are in $directory"
+echo "== benchmark-results.md and its charts are in $directory"
 [ ${#failed[@]} -eq 0 ] || { echo "bench: failed: ${failed[*]}; see each suite's output.log" >&2 && exit 1; }

@@ -25,8 +25,8 @@ import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
 
 /**
- * The NATS JetStream client. JetStream has no partitions, so each partition is a separate stream. Records are published
- * one by one, with a limit on unacknowledged ones, so the write rate is not comparable with that of batching clients.
+ * The NATS JetStream client. JetStream has no partitions, so each partition is a separate stream. With NATS 2.14 or
+ * later, a sender that may linger uses batch publishing.
  */
 public final class NatsLoadClient implements LoadClient {
     /** The maximum number of unacknowledged records. */
@@ -57,8 +57,13 @@ public final class NatsLoadClient implements LoadClient {
                             .subjects(stream(topic, partition))
                             .storageType(StorageType.File)
                             .replicas(3)
+                            .allowBatched(hasBatchPublishing())
                             .build());
         }
+    }
+
+    private boolean hasBatchPublishing() {
+        return connection.getServerInfo().isSameOrNewerThanVersion("2.14.0");
     }
 
     @Override
@@ -81,6 +86,9 @@ public final class NatsLoadClient implements LoadClient {
         List<String> subjects = IntStream.range(0, partitions)
                 .mapToObj(partition -> stream(topic, partition))
                 .toList();
+        if (linger && hasBatchPublishing()) {
+            return new NatsBatchSender(connection, subjects, values);
+        }
         Semaphore permits = new Semaphore(PENDING_MAX);
         return new Sender() {
             @Override

@@ -13,15 +13,6 @@ final class BarChart {
     private static final int BAR_WIDTH_MAX = 105;
     private static final int LINE_HEIGHT = 18;
 
-    private record Series(String system, String label, String color) {}
-
-    private static final List<Series> SERIES = List.of(
-            new Series("millrace", "Millrace", "#1f6feb"),
-            new Series("millrace-kafka", "Millrace, Kafka API", "#6cb0f5"),
-            new Series("kafka", "Kafka", "#e08a1e"),
-            new Series("kafka-flushed", "Kafka, fsync", "#f0c388"),
-            new Series("nats", "NATS", "#8c959f"));
-
     private static final String TITLE =
             """
             <g transform="translate(%d %d)"><text font-size="14" font-weight="bold">%s</text>
@@ -41,8 +32,8 @@ final class BarChart {
     /** Adds a panel without the omitted systems. The texts must be valid XML. */
     void add(String title, String unit, Results results, Figure figure, List<String> omitted) {
         Map<Series, Spread> bars = new LinkedHashMap<>();
-        SERIES.forEach(series -> results.spread(figure, series.system).ifPresent(spread -> bars.put(series, spread)));
-        bars.keySet().removeIf(series -> omitted.contains(series.system));
+        Series.ALL.forEach(series -> results.spread(figure, series.system()).ifPresent(spread -> bars.put(series, spread)));
+        bars.keySet().removeIf(series -> omitted.contains(series.system()));
         double scale = BAR_WIDTH_MAX / bars.values().stream().map(Spread::max).reduce(1e-9, Math::max);
         int column = panels++ % COLUMNS;
         if (column == 0) {
@@ -53,9 +44,9 @@ final class BarChart {
         for (var bar : bars.entrySet()) {
             Series series = bar.getKey();
             Spread spread = bar.getValue();
-            String value = results.format(figure, series.system, spread.median());
+            String value = results.format(figure, series.system(), spread.median());
             double width = spread.median() * scale;
-            append(BAR, y, series.label, width, series.color, spread.min() * scale, spread.max() * scale, value);
+            append(BAR, y, series.label(), width, series.color(), spread.min() * scale, spread.max() * scale, value);
             y += LINE_HEIGHT;
         }
         body.append("</g>\n");
@@ -70,7 +61,7 @@ final class BarChart {
              font-family="Helvetica, Arial, sans-serif" font-size="12" fill="#1f2328">
             <rect width="100%%" height="100%%" fill="white"/>
             <text x="14" y="24">Medians and ranges, with servers and client on one machine.
-            Millrace fsyncs before it acknowledges. Kafka does so only where marked, and NATS does not.</text>
+            Millrace fsyncs before it acknowledges. Kafka and NATS do so only where marked.</text>
             %s</svg>
             """,
                 height,

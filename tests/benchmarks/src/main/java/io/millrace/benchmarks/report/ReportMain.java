@@ -21,6 +21,8 @@ final class ReportMain {
         }
         Report report = Report.of(Files.readString(Path.of(arguments[0])), suites);
         Files.writeString(directory.resolve("benchmark-results.md"), report.page());
+        Results delivery = new SampleLog(directory.resolve("delivery")).results();
+        Files.writeString(directory.resolve("delivery.svg"), LoadChart.svg(delivery));
         Files.writeString(directory.resolve("benchmarks.svg"), report.chart());
     }
 }

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import javax.xml.parsers.DocumentBuilderFactory;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -68,6 +69,23 @@ class ReportTest {
         String template = "!table | first | millrace\n!row | Rate | writes | records/s\n!chart | Writes | rate | nats";
 
         assertThat(Report.of(template, suites).chart()).contains(">Millrace<").doesNotContain(">NATS<");
+    }
+
+    @Test
+    void loadChartHasLogarithmicScalesAndEndsAtSaturation() {
+        List<Sample> samples = Stream.of(
+                        "queue-10\thandled messages/s\tmillrace\t1\t10",
+                        "queue-10\tend-to-end latency, p50, ms\tmillrace\t1\t1",
+                        "queue-100\thandled messages/s\tmillrace\t1\t100",
+                        "queue-100\tend-to-end latency, p50, ms\tmillrace\t1\t10",
+                        "queue-max\thandled messages/s\tmillrace\t1\t1000",
+                        "queue-max\tend-to-end latency, p50, ms\tmillrace\t1\t100")
+                .map(Sample::parse)
+                .toList();
+
+        assertThat(LoadChart.svg(new Results(samples)))
+                .containsSubsequence("consumer: p50", "not measured", "queue: p50", ">1k<", "0.0,160.0 85.0,80.0 170.0,0.0")
+                .doesNotContain("NATS");
     }
 
     @Test
