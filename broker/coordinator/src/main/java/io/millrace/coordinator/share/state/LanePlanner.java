@@ -100,8 +100,7 @@ final class LanePlanner {
     void startRoundIfNeeded(MemoryBudget budget) {
         Set<Lane.Id> changed = state.lanes.takeChangedIds();
         markedSinceRound.addAll(changed);
-        if (changed.stream()
-                .anyMatch(id -> budget.isInUse(id.kind()) && aheadWithRequests(id, budget) < budget.flowTarget(id))) {
+        if (changed.stream().anyMatch(id -> budget.isInUse(id.kind()) && isFlowBelow(1, id, budget))) {
             // Lanes that will soon be low join, because their messages are often in the same batches.
             round(1.5, budget);
         }
@@ -166,14 +165,19 @@ final class LanePlanner {
         if (!budget.takesTurns(id)) {
             return budget.isInUse(id.kind()) ? Long.MAX_VALUE : 0;
         }
-        long ahead = aheadWithRequests(id, budget);
-        int target = budget.flowTarget(id);
-        return ahead < targetFactor * target ? Math.max(1, 2L * target - budget.turnMessages(id) - ahead) : 0;
+        return isFlowBelow(targetFactor, id, budget)
+                ? Math.max(1, 2L * budget.flowTarget(id) - budget.turnMessages(id) - aheadWithRequests(id, budget))
+                : 0;
+    }
+
+    /** Like {@link #isBelow}, for a flow or a record key in all partitions together. Requested messages count too. */
+    private boolean isFlowBelow(double targetFactor, Lane.Id id, MemoryBudget budget) {
+        context.laneChecks++;
+        return !budget.isFlowBlocked(id) && aheadWithRequests(id, budget) < targetFactor * budget.flowTarget(id);
     }
 
     /** Returns the tracked messages ahead of the lanes with an id, plus the messages requested from those lanes. */
     private long aheadWithRequests(Lane.Id id, MemoryBudget budget) {
-        context.laneChecks++;
         return (long) budget.flowAhead(id) + requests.messages(id);
     }
 
@@ -295,7 +299,7 @@ final class LanePlanner {
         return lane.pausedUntilMillis <= context.nowMillis
                 && !lane.isDelayed(context.nowMillis)
                 && !hasSurplusRetries(lane, budget)
-                && budget.trackedAhead(lane.partition, lane.id) < targetFactor * budget.target(lane.id);
+                && budget.isLow(lane.partition, lane.id, targetFactor);
     }
 
     /**

@@ -60,6 +60,16 @@ final class MemoryBudget {
         }
     }
 
+    /** Whether a lane should be read now. */
+    private enum Demand {
+        /** The lane must not be read, however few tracked messages are ahead of it. */
+        BLOCKED,
+        /** The lane should be read if {@link MemoryBudget#trackedAhead} is below its {@link MemoryBudget#target}. */
+        UP_TO_TARGET,
+        /** The lane should be read, however many tracked messages are ahead of it. */
+        UNCONDITIONAL
+    }
+
     private final ShareGroupState state;
 
     private final int limit;
@@ -163,6 +173,15 @@ final class MemoryBudget {
             return state.waitingCount() >= readAhead
                     && trackedAhead(partition, id) >= Math.min(KEY_MESSAGES_MIN, readAhead);
         }
+        return switch (demand(partition, id)) {
+            case BLOCKED -> true;
+            case UP_TO_TARGET -> hasEnoughTracked(partition, id);
+            case UNCONDITIONAL -> false;
+        };
+    }
+
+    /** Returns whether a flow needs no further tracked message in a partition. */
+    private boolean hasEnoughTracked(PartitionKey partition, Lane.Id id) {
         // The first flows of a level got large read-aheads, because there were few flows then. Tracked messages do not
         // return to lanes, so once the level has twice its part, each further flow tracks only one message.
         int levelAhead = state.index().flows.levels.get(id.level()).deliverable;
@@ -174,8 +193,7 @@ final class MemoryBudget {
         // This is the flow's first deliverable message in this partition. Each partition of a flow costs memory, so the
         // message is tracked only if the partition is short of messages, or if the flow has too few in its other
         // partitions. Once the level has its read-ahead, one message elsewhere is enough for the flow.
-        return id.kind() == Kind.FLOW
-                && ahead == 0
+        return ahead == 0
                 && flowAhead(id) >= (levelAhead >= levelReadAhead() ? 1 : flowTarget(id))
                 && partitionShortage(partition) == 0;
     }
@@ -196,9 +214,8 @@ final class MemoryBudget {
     }
 
     /**
-     * Returns how many tracked messages should be ahead of one lane. The lane is low if {@link #trackedAhead} is below
-     * that. A flow's target is divided between its partitions, so the result is below 1 if the flow has more partitions
-     * than its target has messages.
+     * Returns how many tracked messages should be ahead of one lane. A flow's target is divided between its
+     * partitions, so the result is below 1 if the flow has more partitions than its target has messages.
      */
     double target(Lane.Id id) {
         if (id.kind() == Kind.LEVEL || !isInUse(id.kind())) {
@@ -227,7 +244,16 @@ final class MemoryBudget {
             return state.index().countWithKey(id.keyHash());
         }
         FlowIndex.Flow flow = state.index().flows.flow(id.level(), id.fairnessKey());
-        return flow == null ? 0 : hasTooManyWaiting(flow) ? Integer.MAX_VALUE : flow.deliverable;
+        return flow == null ? 0 : flow.deliverable;
+    }
+
+    /** Returns whether an id belongs to a flow that must get no new tracked messages in any partition. */
+    boolean isFlowBlocked(Lane.Id id) {
+        if (id.kind() == Kind.KEY) {
+            return false;
+        }
+        FlowIndex.Flow flow = state.index().flows.flow(id.level(), id.fairnessKey());
+        return flow != null && hasTooManyWaiting(flow);
     }
 
     /**
@@ -251,33 +277,47 @@ final class MemoryBudget {
     }
 
     /**
-     * Returns the number to compare with a lane's {@link #target}. For the lane of a flow, it counts the flow's
-     * deliverable messages in the partition. For the lane of a record key, it counts all tracked messages of the key.
-     * For a kind that is not in use, it counts all deliverable messages in the partition.
+     * Returns whether a lane is <i>low</i>, which means that a rescan should read it.
      *
-     * <p>Two results are not counts. {@link Integer#MAX_VALUE} means that the lane must not be read now. The lane of a
-     * level has either that result, or 0 if it should be read.
+     * @param targetFactor multiplies the lane's {@link #target}, to include lanes that will soon be low
      */
-    int trackedAhead(PartitionKey partition, Lane.Id id) {
+    boolean isLow(PartitionKey partition, Lane.Id id, double targetFactor) {
+        return switch (demand(partition, id)) {
+            case BLOCKED -> false;
+            case UP_TO_TARGET -> trackedAhead(partition, id) < targetFactor * target(id);
+            case UNCONDITIONAL -> true;
+        };
+    }
+
+    private Demand demand(PartitionKey partition, Lane.Id id) {
+        if (!isInUse(id.kind())) {
+            return Demand.UP_TO_TARGET;
+        } else if (id.kind() != Kind.LEVEL) {
+            return isFlowBlocked(id) ? Demand.BLOCKED : Demand.UP_TO_TARGET;
+        }
+        // Reading the lane of a level distributes its messages to their flows. That happens if there is memory for
+        // more flows, or if the level has almost no deliverable messages left in this partition.
+        boolean distributes = allows(Use.FAIRNESS)
+                || state.index().flows.deliverableCount(partition, id.level()) * Classification.LEVELS
+                        < partitionReadAhead();
+        return distributes ? Demand.UNCONDITIONAL : Demand.BLOCKED;
+    }
+
+    /**
+     * Returns how many tracked messages are ahead of a lane whose demand is {@link Demand#UP_TO_TARGET}. For the lane of
+     * a flow, it counts the flow's deliverable messages in the partition. For the lane of a record key, it counts all
+     * tracked messages of the key. For a kind that is not in use, it counts all deliverable messages in the partition.
+     */
+    private int trackedAhead(PartitionKey partition, Lane.Id id) {
         FlowIndex flows = state.index().flows;
         if (!isInUse(id.kind())) {
             return flows.deliverableCount(partition);
         } else if (id.kind() == Kind.KEY) {
             return state.index().countWithKey(id.keyHash());
-        } else if (id.kind() == Kind.LEVEL) {
-            // Reading the lane of a level distributes its messages to their flows. That happens if there is memory for
-            // more flows, or if the level has almost no deliverable messages left in this partition.
-            return allows(Use.FAIRNESS)
-                            || flows.deliverableCount(partition, id.level()) * Classification.LEVELS
-                                    < partitionReadAhead()
-                    ? 0
-                    : Integer.MAX_VALUE;
         }
         FlowIndex.Flow flow = flows.flow(id.level(), id.fairnessKey());
         FlowIndex.ReadAhead tracked = flow == null ? null : flow.partitions.get(partition);
-        return flow != null && hasTooManyWaiting(flow)
-                ? Integer.MAX_VALUE
-                : tracked == null ? 0 : tracked.deliverableCount;
+        return tracked == null ? 0 : tracked.deliverableCount;
     }
 
     /**
@@ -307,13 +347,13 @@ final class MemoryBudget {
      * @param entriesInFlight the messages that rescans are already reading
      */
     int refill(PartitionKey partition, Lane.Id id, int entriesInFlight) {
-        int wanted = takesTurns(id) ? turnMessages(id) : (int) Math.ceil(2 * target(id)) - trackedAhead(partition, id);
+        int full = (int) Math.ceil(2 * target(id));
         if (id.kind() != Kind.LEVEL || !isInUse(id.kind())) {
-            return wanted;
+            return takesTurns(id) ? turnMessages(id) : full - trackedAhead(partition, id);
         }
         // Each message in the lane of a level may belong to another flow. If all partitions took a whole read-ahead
         // at once, those flows would use the memory that scanning needs, and an urgent message would not be found.
         int affordable = availableFor(Use.FAIRNESS) / FIRST_MESSAGE_COST - entriesInFlight;
-        return Math.min(wanted, Math.max(affordable, 1 + partitionReadAhead() / Classification.LEVELS));
+        return Math.min(full, Math.max(affordable, 1 + partitionReadAhead() / Classification.LEVELS));
     }
 }
