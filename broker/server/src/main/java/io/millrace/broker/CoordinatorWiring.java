@@ -31,7 +31,7 @@ import io.millrace.coordinator.schema.SchemaCoordinatorClient;
 import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.share.DeadLetterTopics;
 import io.millrace.coordinator.share.ShareCoordinator;
-import io.millrace.coordinator.share.state.ShareLimits;
+import io.millrace.coordinator.share.protocol.ShareLimits;
 import io.millrace.coordinator.transaction.MarkerWriter;
 import io.millrace.coordinator.transaction.OrphanedTransactionResolver;
 import io.millrace.coordinator.transaction.TransactionCoordinator;

@@ -1,7 +1,7 @@
 package io.millrace.docs;
 
 import io.millrace.controller.setting.Setting;
-import io.millrace.coordinator.share.state.ShareSettings;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import java.io.IOException;
 import java.util.Map;
 import org.junit.jupiter.api.Test;

@@ -1,9 +1,9 @@
 package io.millrace.coordinator.share;
 
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.coordinator.share.state.MessageLocation;
-import io.millrace.coordinator.share.state.ShareEffect;
-import io.millrace.coordinator.share.state.ShareResult;
+import io.millrace.coordinator.share.protocol.MessageLocation;
+import io.millrace.coordinator.share.protocol.ShareEffect;
+import io.millrace.coordinator.share.protocol.ShareResult;
 import io.millrace.coordinator.transfer.BackgroundAccess;
 import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.coordinator.transfer.TopicResolver;

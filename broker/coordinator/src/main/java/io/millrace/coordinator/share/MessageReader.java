@@ -1,6 +1,6 @@
 package io.millrace.coordinator.share;
 
-import io.millrace.coordinator.share.state.MessageLocation;
+import io.millrace.coordinator.share.protocol.MessageLocation;
 import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.coordinator.transfer.PartitionReader;
 import io.millrace.coordinator.transfer.model.ReadResult;

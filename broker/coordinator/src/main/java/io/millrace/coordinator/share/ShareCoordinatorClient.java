@@ -1,6 +1,6 @@
 package io.millrace.coordinator.share;
 
-import static io.millrace.coordinator.share.state.ShareMessages.command;
+import static io.millrace.coordinator.share.protocol.ShareMessages.command;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -12,7 +12,7 @@ import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorClient;
 import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
 import io.millrace.coordinator.schema.SchemaLookup;
-import io.millrace.coordinator.share.state.ShareSettings;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.GroupError;

@@ -10,7 +10,7 @@ import io.millrace.coordinator.format.ShareCommand.LeaseAction;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.MessageReader;
-import io.millrace.coordinator.share.state.Lease;
+import io.millrace.coordinator.share.protocol.Lease;
 import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.RequestError;

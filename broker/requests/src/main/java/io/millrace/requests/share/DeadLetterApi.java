@@ -1,6 +1,6 @@
 package io.millrace.requests.share;
 
-import static io.millrace.coordinator.share.state.ShareMessages.command;
+import static io.millrace.coordinator.share.protocol.ShareMessages.command;
 import static io.millrace.requests.group.GroupRequestValidator.check;
 import static io.millrace.requests.group.GroupRequestValidator.checkName;
 import static io.millrace.requests.group.GroupRequestValidator.checkTopics;
@@ -11,7 +11,7 @@ import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.coordinator.share.ShareScanner;
-import io.millrace.coordinator.share.state.ShareSettings;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.coordinator.transfer.model.ReadResult;
 import io.millrace.node.error.PartitionError;

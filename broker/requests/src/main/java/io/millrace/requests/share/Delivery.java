@@ -1,7 +1,7 @@
 package io.millrace.requests.share;
 
 import io.millrace.coordinator.share.MessageReader;
-import io.millrace.coordinator.share.state.Lease;
+import io.millrace.coordinator.share.protocol.Lease;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;

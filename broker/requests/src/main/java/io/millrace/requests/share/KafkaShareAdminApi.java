@@ -1,11 +1,11 @@
 package io.millrace.requests.share;
 
-import static io.millrace.coordinator.share.state.ShareMessages.kafkaCommand;
+import static io.millrace.coordinator.share.protocol.ShareMessages.kafkaCommand;
 
 import io.millrace.controller.setting.SettingCatalog;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
-import io.millrace.coordinator.share.state.ShareSettings;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.node.error.GroupError;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;

@@ -1,6 +1,6 @@
 package io.millrace.requests.share;
 
-import static io.millrace.coordinator.share.state.ShareMessages.command;
+import static io.millrace.coordinator.share.protocol.ShareMessages.command;
 import static io.millrace.requests.group.GroupRequestValidator.checkName;
 
 import io.millrace.common.dispatch.Tenant;
@@ -10,7 +10,7 @@ import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
-import io.millrace.coordinator.share.state.ShareSettings;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.coordinator.transfer.PartitionReader;
 import io.millrace.node.error.SecurityError;
 import io.millrace.protocol.PartitionKey;

@@ -1,6 +1,6 @@
 package io.millrace.requests.share;
 
-import static io.millrace.coordinator.share.state.ShareMessages.command;
+import static io.millrace.coordinator.share.protocol.ShareMessages.command;
 import static io.millrace.requests.group.GroupRequestValidator.check;
 import static io.millrace.requests.group.GroupRequestValidator.checkName;
 import static io.millrace.requests.group.GroupRequestValidator.checkOptional;
@@ -14,7 +14,7 @@ import io.millrace.coordinator.format.ShareCommand.LeaseAction;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.DeadLetterHeaders;
-import io.millrace.coordinator.share.state.Lease;
+import io.millrace.coordinator.share.protocol.Lease;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.GroupError;

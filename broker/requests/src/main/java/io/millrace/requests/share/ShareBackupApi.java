@@ -1,6 +1,6 @@
 package io.millrace.requests.share;
 
-import static io.millrace.coordinator.share.state.ShareMessages.command;
+import static io.millrace.coordinator.share.protocol.ShareMessages.command;
 import static io.millrace.requests.group.GroupRequestValidator.check;
 
 import com.google.protobuf.InvalidProtocolBufferException;
@@ -18,12 +18,12 @@ import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.format.StoredShareRecord;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
+import io.millrace.coordinator.share.group.ShareBackups;
+import io.millrace.coordinator.share.group.ShareStateMachine;
 import io.millrace.coordinator.share.lane.OffsetRuns;
-import io.millrace.coordinator.share.state.Classification;
-import io.millrace.coordinator.share.state.ShareBackups;
-import io.millrace.coordinator.share.state.ShareEffect;
-import io.millrace.coordinator.share.state.ShareLimits;
-import io.millrace.coordinator.share.state.ShareStateMachine;
+import io.millrace.coordinator.share.protocol.Classification;
+import io.millrace.coordinator.share.protocol.ShareEffect;
+import io.millrace.coordinator.share.protocol.ShareLimits;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.RequestError;
 import io.millrace.protocol.TopicName;
@@ -51,7 +51,6 @@ import org.jspecify.annotations.Nullable;
  * {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
  */
 public final class ShareBackupApi {
-    private static final int REDRIVE_PARTITION = -1;
     private static final int FAILURE_LENGTH_MAX = 1_024;
     private static final int CHUNK_BYTES_MAX = 16 << 10;
 
@@ -249,7 +248,7 @@ public final class ShareBackupApi {
     }
 
     private StoredCursor.Builder cursor(ShareGroupBackup.Cursor cursor) {
-        boolean redrives = cursor.getPartition() == REDRIVE_PARTITION;
+        boolean redrives = cursor.getPartition() == ShareEffect.REDRIVE_PARTITION;
         check(cursor.getPosition() >= (redrives ? 0 : ShareEffect.UNDECIDED), "cursors", "a position is negative");
         check(
                 cursor.getRedrivenOffsetsCount() <= ShareLimits.SINGLE_REDRIVES_MAX,

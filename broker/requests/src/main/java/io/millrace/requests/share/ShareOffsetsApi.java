@@ -1,7 +1,7 @@
 package io.millrace.requests.share;
 
-import static io.millrace.coordinator.share.state.ShareMessages.command;
-import static io.millrace.coordinator.share.state.ShareMessages.kafkaCommand;
+import static io.millrace.coordinator.share.protocol.ShareMessages.command;
+import static io.millrace.coordinator.share.protocol.ShareMessages.kafkaCommand;
 import static io.millrace.requests.group.GroupRequestValidator.check;
 import static io.millrace.requests.group.GroupRequestValidator.checkName;
 
@@ -10,7 +10,7 @@ import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.group.GroupCoordinatorClient.Reset;
 import io.millrace.coordinator.runtime.CommonMessages;
-import io.millrace.coordinator.share.state.ShareLimits;
+import io.millrace.coordinator.share.protocol.ShareLimits;
 import io.millrace.node.error.GroupError;
 import io.millrace.node.error.TopicError;
 import io.millrace.protocol.PartitionKey;

@@ -4,7 +4,7 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
-import io.millrace.coordinator.share.state.ShareBackups;
+import io.millrace.coordinator.share.group.ShareBackups;
 import io.millrace.protocol.v1.ShareGroupBackup;
 import io.millrace.protocol.v1.StateEntry;
 import io.millrace.protocol.v1.StateItem;

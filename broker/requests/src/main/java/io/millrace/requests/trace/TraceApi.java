@@ -1,6 +1,6 @@
 package io.millrace.requests.trace;
 
-import static io.millrace.coordinator.share.state.ShareMessages.command;
+import static io.millrace.coordinator.share.protocol.ShareMessages.command;
 import static io.millrace.requests.group.GroupRequestValidator.check;
 
 import io.millrace.controller.metadata.TopicMetadata;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
-import io.millrace.coordinator.share.state.BacklogReport;
+import io.millrace.coordinator.share.group.BacklogReport;
 import io.millrace.protocol.v1.FairnessKeyBacklog;
 import io.millrace.protocol.v1.PriorityBacklog;
 import java.util.ArrayList;

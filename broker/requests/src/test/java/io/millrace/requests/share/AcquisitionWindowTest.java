@@ -2,8 +2,8 @@ package io.millrace.requests.share;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.coordinator.share.state.Lease;
-import io.millrace.coordinator.share.state.MessageLocation;
+import io.millrace.coordinator.share.protocol.Lease;
+import io.millrace.coordinator.share.protocol.MessageLocation;
 import io.millrace.protocol.v1.ReceiveRequest;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import java.util.ArrayList;

@@ -1,5 +1,7 @@
 package io.millrace.coordinator.share.state;
 
+import io.millrace.coordinator.share.protocol.Classification;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.protocol.PartitionKey;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -16,19 +18,19 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The tracked messages of a group by flow, which is a level and a fairness key. A group without these settings has one
- * flow. The index is a part of {@link MessageIndex}, and holds the counters of {@link FairScheduler}. It is not stored,
+ * flow. The index is a part of {@link MessageIndex}, and holds the counters of {@code FairScheduler}. It is not stored,
  * so after a failover all flows count as equally served. All counts are in messages.
  */
-final class FlowIndex {
+public final class FlowIndex {
     /** The heap of a {@link ReadAhead}, in tracked messages. */
-    static final int READ_AHEAD_COST = 1;
+    public static final int READ_AHEAD_COST = 1;
 
     /** The heap of a {@link Flow} and its key, in tracked messages. */
-    static final int FLOW_COST = 2;
+    public static final int FLOW_COST = 2;
 
     /** A fairness key with tracked messages. */
-    static final class Key {
-        final String name;
+    public static final class Key {
+        public final String name;
         final @Nullable Flow[] flows = new Flow[Classification.LEVELS];
         int tracked;
         int leased;
@@ -39,11 +41,11 @@ final class FlowIndex {
         }
     }
 
-    static final class Level {
+    public static final class Level {
         /** The flows that have a deliverable message and may lease it, least served first. */
-        final NavigableSet<Flow> ready = new TreeSet<>();
+        public final NavigableSet<Flow> ready = new TreeSet<>();
         /** The same for the retries that must be delivered alone. */
-        final NavigableSet<Flow> readyToIsolate = new TreeSet<>();
+        public final NavigableSet<Flow> readyToIsolate = new TreeSet<>();
         /** The highest virtual time at which a flow was served. */
         long virtualTime;
         /**
@@ -54,17 +56,41 @@ final class FlowIndex {
 
         int deliverable;
         int flows;
+
+        public long virtualTime() {
+            return virtualTime;
+        }
+
+        public void setVirtualTime(long virtualTime) {
+            this.virtualTime = virtualTime;
+        }
+
+        public double credit() {
+            return credit;
+        }
+
+        public void setCredit(double credit) {
+            this.credit = credit;
+        }
+
+        public int deliverable() {
+            return deliverable;
+        }
+
+        public int flows() {
+            return flows;
+        }
     }
 
-    static final class Flow implements Comparable<Flow> {
-        final Key key;
-        final int level;
+    public static final class Flow implements Comparable<Flow> {
+        public final Key key;
+        public final int level;
         final long id;
-        final Map<PartitionKey, ReadAhead> partitions = new TreeMap<>();
+        public final Map<PartitionKey, ReadAhead> partitions = new TreeMap<>();
         /** The partitions with deliverable messages, by the sequence of the oldest. */
-        final NavigableMap<Long, ReadAhead> oldestFirst = new TreeMap<>();
+        public final NavigableMap<Long, ReadAhead> oldestFirst = new TreeMap<>();
         /** The retries that must be delivered alone. They do not count as deliverable. */
-        final Map<PartitionKey, NavigableSet<MessageRange>> isolated = new TreeMap<>();
+        public final Map<PartitionKey, NavigableSet<MessageRange>> isolated = new TreeMap<>();
         /** Rises by one with each delivery. It must not change while the flow is in a set of its level. */
         long virtualTime;
 
@@ -81,11 +107,23 @@ final class FlowIndex {
             this.virtualTime = virtualTime;
         }
 
+        public long virtualTime() {
+            return virtualTime;
+        }
+
+        public int deliverable() {
+            return deliverable;
+        }
+
+        public boolean isReady() {
+            return isReady;
+        }
+
         /**
          * Returns how many messages wait for a backoff, for an idle member, for their record key, or to become dead
          * letters.
          */
-        int waiting() {
+        public int waiting() {
             return tracked - deliverable - leased;
         }
 
@@ -101,11 +139,11 @@ final class FlowIndex {
      * All tracked messages of one flow in one partition, whatever their status is. The deliverable ones are this
      * partition's part of the flow's read-ahead.
      */
-    static final class ReadAhead {
-        final Flow flow;
-        final PartitionKey partition;
+    public static final class ReadAhead {
+        public final Flow flow;
+        public final PartitionKey partition;
         /** By sequence. */
-        final MessageMap deliverable = new MessageMap();
+        public final MessageMap deliverable = new MessageMap();
         /** The number of deliverable messages in each level of the partition. All its flows share this array. */
         private final int[] deliverableByLevel;
 
@@ -120,9 +158,21 @@ final class FlowIndex {
             this.partition = partition;
             this.deliverableByLevel = deliverableByLevel;
         }
+
+        public int deliverableCount() {
+            return deliverableCount;
+        }
+
+        public long virtualTime() {
+            return virtualTime;
+        }
+
+        public void setVirtualTime(long virtualTime) {
+            this.virtualTime = virtualTime;
+        }
     }
 
-    final List<Level> levels =
+    public final List<Level> levels =
             Stream.generate(Level::new).limit(Classification.LEVELS).toList();
 
     /** Whether the latest delivery was an isolated retry. */
@@ -142,6 +192,14 @@ final class FlowIndex {
     FlowIndex(ShareSettings settings) {
         this.classifies = settings.classifies();
         this.leasesMax = settings.keyLeasesMax() == 0 ? Integer.MAX_VALUE : settings.keyLeasesMax();
+    }
+
+    public boolean hasJustIsolated() {
+        return hasJustIsolated;
+    }
+
+    public void setHasJustIsolated(boolean hasJustIsolated) {
+        this.hasJustIsolated = hasJustIsolated;
     }
 
     void add(MessageRange range) {
@@ -196,7 +254,7 @@ final class FlowIndex {
     }
 
     /** Idempotent, like {@link #setIsolated}. */
-    void setDeliverable(MessageRange range, boolean isDeliverable) {
+    public void setDeliverable(MessageRange range, boolean isDeliverable) {
         ReadAhead readAhead = readAheadOf(range);
         MessageMap ranges = readAhead.deliverable;
         if (isDeliverable == (ranges.get(range.sequence()) != null)) {
@@ -239,7 +297,7 @@ final class FlowIndex {
     }
 
     /** @param sign 1 for a new lease, and -1 for its end */
-    void countLease(MessageRange range, int sign) {
+    public void countLease(MessageRange range, int sign) {
         Flow flow = readAheadOf(range).flow;
         flow.leased += sign * range.size();
         flow.key.leased += sign * range.size();
@@ -255,7 +313,7 @@ final class FlowIndex {
      * always hold all leases, and the retries would wait for its end. With a limit of 1, nothing is reserved: an
      * isolated retry needs an idle consumer, and while there is none, the key would get no delivery at all.
      */
-    int freeLeases(Flow flow) {
+    public int freeLeases(Flow flow) {
         return leasesMax - flow.key.leased - (flow.key.isolated > 0 && leasesMax > 1 ? 1 : 0);
     }
 
@@ -270,7 +328,7 @@ final class FlowIndex {
         }
     }
 
-    void setVirtualTime(Flow flow, long virtualTime) {
+    public void setVirtualTime(Flow flow, long virtualTime) {
         setReady(flow, false, false);
         flow.virtualTime = virtualTime;
         refresh(flow);
@@ -307,24 +365,24 @@ final class FlowIndex {
         }
     }
 
-    static ReadAhead readAheadOf(MessageRange range) {
+    public static ReadAhead readAheadOf(MessageRange range) {
         return Objects.requireNonNull(range.readAhead);
     }
 
-    @Nullable Flow flow(int level, String fairnessKey) {
+    public @Nullable Flow flow(int level, String fairnessKey) {
         Key key = keys.get(fairnessKey);
         return key == null ? null : key.flows[level];
     }
 
-    Stream<Flow> all() {
+    public Stream<Flow> all() {
         return keys.values().stream().flatMap(key -> Arrays.stream(key.flows)).filter(Objects::nonNull);
     }
 
-    int deliverableCount() {
+    public int deliverableCount() {
         return deliverableCount;
     }
 
-    int deliverableCount(PartitionKey partition) {
+    public int deliverableCount(PartitionKey partition) {
         int[] counts = deliverableByLevel.get(partition);
         int total = 0;
         for (int level = 0; counts != null && level < counts.length; level++) {
@@ -333,21 +391,21 @@ final class FlowIndex {
         return total;
     }
 
-    int deliverableCount(PartitionKey partition, int level) {
+    public int deliverableCount(PartitionKey partition, int level) {
         int[] counts = deliverableByLevel.get(partition);
         return counts == null ? 0 : counts[level];
     }
 
-    int flowCount() {
+    public int flowCount() {
         return flowCount;
     }
 
-    int isolatedCount() {
+    public int isolatedCount() {
         return isolatedCount;
     }
 
     /** Returns the number of levels with tracked messages. */
-    int levelCount() {
+    public int levelCount() {
         return levelCount;
     }
 

@@ -13,24 +13,24 @@ import java.util.Optional;
  * amount of each other {@link Part}, so the group can deliver and settle messages even if no memory is free.
  * Those amounts are not charged again, or an owner with many groups could exceed its share by using them.
  */
-final class GroupMemory {
+public final class GroupMemory {
     /** About 8 KiB for the objects of an idle group, and the rest for its guaranteed amounts. */
-    static final long GROUP_BYTES = 28 << 10;
+    public static final long GROUP_BYTES = 28 << 10;
 
     /**
      * The charge for one partition: its cursor, its scan in flight, and the {@link #GUARANTEED_BYTES_PER_PARTITION}
      * that it adds to a member and to a waiting request.
      */
-    static final long PARTITION_BYTES = 1_536;
+    public static final long PARTITION_BYTES = 1_536;
 
     /** A tracked message that has a range of its own, without its strings. */
-    static final long MESSAGE_BYTES = 400;
+    public static final long MESSAGE_BYTES = 400;
 
     /** What a guaranteed message may take for its member id and its shortened failure reason. */
     private static final long MESSAGE_TEXT_BYTES = 200;
 
     /** The messages that a group may always track. */
-    static final int MESSAGES_MIN = 16;
+    public static final int MESSAGES_MIN = 16;
 
     /** The size that each part, except partitions and messages, may reach even if the owner has no memory left. */
     private static final long GUARANTEED_BYTES = 2 << 10;
@@ -41,7 +41,7 @@ final class GroupMemory {
     private static final int RECEIPTS_DIVISOR = 128;
 
     /** What a group uses memory for. */
-    enum Part {
+    public enum Part {
         SETTINGS,
         PARTITIONS,
         MESSAGES,
@@ -67,7 +67,7 @@ final class GroupMemory {
      * Charges the current size of a part, without checking the limit. The group's header must already name its owner,
      * because the charge would otherwise go to the wrong account.
      */
-    void set(Part part, long bytes) {
+    public void set(Part part, long bytes) {
         if (!hasPaidForGroup) {
             hasPaidForGroup = true;
             context.groupBytes.add(state.owner(), GROUP_BYTES);
@@ -89,11 +89,11 @@ final class GroupMemory {
         };
     }
 
-    void add(Part part, long bytes) {
+    public void add(Part part, long bytes) {
         set(part, bytesOf(part) + bytes);
     }
 
-    void release() {
+    public void release() {
         chargedByPart.forEach((part, bytes) -> capacityOf(part).add(state.owner(), -bytes));
         chargedByPart.clear();
         bytesByPart.clear();
@@ -114,17 +114,17 @@ final class GroupMemory {
     }
 
     /** Returns the charge for a new group whose settings have this size. */
-    static long newGroupBytes(long settingsBytes) {
+    public static long newGroupBytes(long settingsBytes) {
         return GROUP_BYTES + Math.max(0, settingsBytes - GUARANTEED_BYTES);
     }
 
     /** Returns what a group without partitions releases of {@link ShareContext#groupBytes}. */
-    long unusedGroupBytes() {
+    public long unusedGroupBytes() {
         return GROUP_BYTES + chargedByPart.getOrDefault(Part.SETTINGS, 0L);
     }
 
     /** Returns the error if a part may not grow by this much. It may always shrink. */
-    Optional<ApiError> check(Part part, long growthBytes) {
+    public Optional<ApiError> check(Part part, long growthBytes) {
         boolean isGuaranteed =
                 part != Part.PARTITIONS && part != Part.MESSAGES && bytesOf(part) + growthBytes <= guaranteedBytes();
         return growthBytes <= 0 || isGuaranteed
@@ -137,12 +137,12 @@ final class GroupMemory {
     }
 
     /** Returns whether the owner has no memory left for another message. */
-    boolean isExhausted() {
+    public boolean isExhausted() {
         return context.messageBytes.available(state.owner()) < MESSAGE_BYTES;
     }
 
     /** Returns how many more messages the group may read ahead. */
-    long spareMessages() {
+    public long spareMessages() {
         return context.messageBytes.spare(state.owner()) / MESSAGE_BYTES;
     }
 
@@ -150,7 +150,7 @@ final class GroupMemory {
         return receiptBytesMax(context.messageBytes.spare(state.owner()));
     }
 
-    static long receiptBytesMax(long freeBytes) {
+    public static long receiptBytesMax(long freeBytes) {
         return Math.max(GUARANTEED_BYTES, freeBytes / RECEIPTS_DIVISOR);
     }
 }

@@ -2,6 +2,7 @@ package io.millrace.coordinator.share.state;
 
 import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredDelivery.Status;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayDeque;
 import java.util.Collection;
@@ -25,21 +26,21 @@ import org.jspecify.annotations.Nullable;
  * <p>With key ordering, an available message is deliverable only if it is the oldest unfinished one of its key. A
  * message that is leased, waits for a retry or is becoming a dead letter therefore blocks exactly its own key.
  */
-final class MessageIndex {
+public final class MessageIndex {
 
     // The maps have no empty values. A message is in the collections for its current status only.
 
-    final NavigableMap<PartitionKey, NavigableSet<MessageRange>> failedBySource = new TreeMap<>();
-    final NavigableMap<Long, NavigableSet<MessageRange>> writingByNumber = new TreeMap<>();
+    public final NavigableMap<PartitionKey, NavigableSet<MessageRange>> failedBySource = new TreeMap<>();
+    public final NavigableMap<Long, NavigableSet<MessageRange>> writingByNumber = new TreeMap<>();
 
-    final MessageTimers timers = new MessageTimers();
+    public final MessageTimers timers = new MessageTimers();
 
     boolean deadLettersFailing;
     int redrivenCount;
 
     int delayedCount;
 
-    final FlowIndex flows;
+    public final FlowIndex flows;
 
     /**
      * The leased ranges of each partition, under each of their offsets. An offset has at most one lease, because a
@@ -63,51 +64,63 @@ final class MessageIndex {
         this.flows = new FlowIndex(settings);
     }
 
-    Stream<MessageRange> leased() {
+    public void setDeadLettersFailing(boolean deadLettersFailing) {
+        this.deadLettersFailing = deadLettersFailing;
+    }
+
+    public int redrivenCount() {
+        return redrivenCount;
+    }
+
+    public int delayedCount() {
+        return delayedCount;
+    }
+
+    public Stream<MessageRange> leased() {
         return leasesByMember.values().stream().flatMap(Set::stream).sorted();
     }
 
     /** Returns a member's leases, oldest first. */
-    Collection<MessageRange> leasedBy(String memberId) {
+    public Collection<MessageRange> leasedBy(String memberId) {
         return leasesByMember.getOrDefault(memberId, Set.of());
     }
 
-    int leaseCount() {
+    public int leaseCount() {
         return leaseCount;
     }
 
     /** Returns the number of tracked messages with a key hash, or 0 if the group does not order keys. */
-    int countWithKey(long keyHash) {
+    public int countWithKey(long keyHash) {
         ArrayDeque<MessageRange> sameKey = byKey.get(keyHash);
         return sameKey == null ? 0 : sameKey.size();
     }
 
     /** Returns the tracked messages with a key hash, oldest first. It is empty if the group does not order keys. */
-    Collection<MessageRange> withKey(long keyHash) {
+    public Collection<MessageRange> withKey(long keyHash) {
         ArrayDeque<MessageRange> sameKey = byKey.get(keyHash);
         return sameKey == null ? List.of() : sameKey;
     }
 
-    boolean holdsLeases(String memberId) {
+    public boolean holdsLeases(String memberId) {
         return leasesByMember.containsKey(memberId);
     }
 
-    boolean holdsLastAttempt(String memberId) {
+    public boolean holdsLastAttempt(String memberId) {
         return lastAttemptsByMember.containsKey(memberId);
     }
 
-    int leaseCount(PartitionKey partition) {
+    public int leaseCount(PartitionKey partition) {
         MessageMap leased = leases.get(partition);
         return leased == null ? 0 : leased.size();
     }
 
     /** Returns the leases of a partition, under each of their offsets. */
-    MessageMap leasesOf(PartitionKey partition) {
+    public MessageMap leasesOf(PartitionKey partition) {
         return Objects.requireNonNullElseGet(leases.get(partition), MessageMap::new);
     }
 
     /** Returns the oldest unfinished message with the same key. Without key ordering, that is the message itself. */
-    MessageRange oldestWithKeyOf(MessageRange message) {
+    public MessageRange oldestWithKeyOf(MessageRange message) {
         ArrayDeque<MessageRange> sameKey = withKeyOf(message);
         return sameKey == null ? message : sameKey.getFirst();
     }
@@ -116,7 +129,7 @@ final class MessageIndex {
      * Returns the number of dead letters that wait for a write, which count against the limit on leases. Returns 0
      * while a write is failing, because an unavailable dead-letter topic would otherwise stop all deliveries.
      */
-    int deadLetterBacklog() {
+    public int deadLetterBacklog() {
         return deadLettersFailing
                 ? 0
                 : failedBySource.values().stream().mapToInt(Set::size).sum();

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * Ranges, sorted by a key such as a sequence or an offset. They mostly come and go in runs of consecutive
  * keys, so the tree holds pages of adjacent keys, and a run needs one lookup per page. Not thread-safe.
  */
-final class MessageMap extends AbstractCollection<MessageRange> {
+public final class MessageMap extends AbstractCollection<MessageRange> {
     /** Small, because a message without neighbors takes a whole page. */
     private static final int PAGE_KEYS = 16;
 
@@ -40,7 +40,7 @@ final class MessageMap extends AbstractCollection<MessageRange> {
 
     private int size;
 
-    @Nullable MessageRange get(long key) {
+    public @Nullable MessageRange get(long key) {
         Page page = pageOf(key);
         return page == null ? null : page.slots[slotOf(key)];
     }
@@ -87,13 +87,13 @@ final class MessageMap extends AbstractCollection<MessageRange> {
     }
 
     /** Returns the message with the lowest key. The map must not be empty. */
-    MessageRange first() {
+    public MessageRange first() {
         Page page = pages.firstEntry().getValue();
         return page.at(Integer.numberOfTrailingZeros(page.used));
     }
 
     /** Returns the message with the highest key. The map must not be empty. */
-    MessageRange last() {
+    public MessageRange last() {
         Page page = pages.lastEntry().getValue();
         return page.at(Integer.SIZE - 1 - Integer.numberOfLeadingZeros(page.used));
     }

@@ -2,6 +2,8 @@ package io.millrace.coordinator.share.state;
 
 import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredShareMessage;
+import io.millrace.coordinator.share.protocol.MessageLocation;
+import io.millrace.coordinator.share.protocol.ShareEffect;
 import io.millrace.node.capacity.StateBytes;
 import io.millrace.protocol.PartitionKey;
 import java.util.Collection;
@@ -19,14 +21,14 @@ import org.jspecify.annotations.Nullable;
  * range of its own if it is redriven or has failed for good, if the group has key order or a time to live, and after a
  * replay. With priorities or fairness keys, ranges form only when messages leave the lane of their flow.
  */
-final class MessageRange implements Comparable<MessageRange> {
+public final class MessageRange implements Comparable<MessageRange> {
     /** Limits the work of splitting a range for each of its messages. */
-    static final int SIZE_MAX = 256;
+    public static final int SIZE_MAX = 256;
 
     /** The constant fields of each message. Ignore their delivery fields: {@link #delivery} is the current state. */
-    final List<StoredShareMessage> messages;
+    public final List<StoredShareMessage> messages;
     /** The first message. */
-    final StoredShareMessage stored;
+    public final StoredShareMessage stored;
 
     StoredDelivery delivery;
 
@@ -47,17 +49,33 @@ final class MessageRange implements Comparable<MessageRange> {
 
     FlowIndex.@Nullable ReadAhead readAhead;
 
-    MessageRange(StoredShareMessage message) {
+    public MessageRange(StoredShareMessage message) {
         this(List.of(message), message.getDelivery());
     }
 
-    MessageRange(List<StoredShareMessage> messages, StoredDelivery delivery) {
+    public MessageRange(List<StoredShareMessage> messages, StoredDelivery delivery) {
         this.messages = List.copyOf(messages);
         this.stored = messages.get(0);
         this.delivery = delivery;
     }
 
-    static int countMessages(Collection<MessageRange> ranges) {
+    public StoredDelivery delivery() {
+        return delivery;
+    }
+
+    public long dueMillis() {
+        return dueMillis;
+    }
+
+    public long retryAtMillis() {
+        return retryAtMillis;
+    }
+
+    public long leasedAtMillis() {
+        return leasedAtMillis;
+    }
+
+    public static int countMessages(Collection<MessageRange> ranges) {
         int count = 0;
         for (MessageRange range : ranges) {
             count += range.size();
@@ -65,7 +83,7 @@ final class MessageRange implements Comparable<MessageRange> {
         return count;
     }
 
-    int size() {
+    public int size() {
         return messages.size();
     }
 
@@ -83,32 +101,32 @@ final class MessageRange implements Comparable<MessageRange> {
     }
 
     /** Returns the sequence of the first message. */
-    long sequence() {
+    public long sequence() {
         return stored.getSequence();
     }
 
-    StoredDelivery.Status status() {
+    public StoredDelivery.Status status() {
         return delivery.getStatus();
     }
 
-    PartitionKey partition() {
+    public PartitionKey partition() {
         return new PartitionKey(stored.getTopicId(), stored.getPartition());
     }
 
     /** Returns the key of the cursor that has found the messages. */
-    PartitionKey source() {
+    public PartitionKey source() {
         return location().redriven()
-                ? new PartitionKey(stored.getTopicId(), ScanPlanner.REDRIVE_PARTITION)
+                ? new PartitionKey(stored.getTopicId(), ShareEffect.REDRIVE_PARTITION)
                 : partition();
     }
 
     /** Returns the location of the first message. */
-    MessageLocation location() {
+    public MessageLocation location() {
         return MessageLocation.of(stored);
     }
 
     /** Returns a new delivery state that keeps only what is known about earlier deliveries. */
-    StoredDelivery.Builder next(StoredDelivery.Status status) {
+    public StoredDelivery.Builder next(StoredDelivery.Status status) {
         return StoredDelivery.newBuilder()
                 .setStatus(status)
                 .setCount(delivery.getCount())
@@ -119,14 +137,14 @@ final class MessageRange implements Comparable<MessageRange> {
      * Returns the state in which the messages wait for a retry. The stored format has one field for the duration of a
      * lease and that of a delay. Only this method and {@link #delayMillis} use it for a delay.
      */
-    StoredDelivery.Builder nextDelayed(long nowMillis, long delayMillis) {
+    public StoredDelivery.Builder nextDelayed(long nowMillis, long delayMillis) {
         return next(StoredDelivery.Status.DELAYED)
                 .setRetryAtMillis(nowMillis + delayMillis)
                 .setLeaseMillis(delayMillis > Integer.MAX_VALUE ? 0 : (int) delayMillis);
     }
 
     /** Returns the whole duration of a DELAYED range's delay, or 0 if it is not known. */
-    int delayMillis() {
+    public int delayMillis() {
         return delivery.getLeaseMillis();
     }
 

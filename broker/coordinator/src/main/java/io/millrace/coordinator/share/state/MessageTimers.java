@@ -9,12 +9,12 @@ import java.util.TreeMap;
  * The tracked messages that have a due time. Those with the same time, such as the leases of one request, form a linked
  * list, so that the tree has one entry for all of them. Not thread-safe.
  */
-final class MessageTimers {
+public final class MessageTimers {
     /** The end of each list, by due time. */
     private final NavigableMap<Long, MessageRange> newest = new TreeMap<>();
 
     /** Replaces the due time of a message. {@link Long#MAX_VALUE} means none. */
-    void schedule(MessageRange message, long dueMillis) {
+    public void schedule(MessageRange message, long dueMillis) {
         if (message.dueMillis != Long.MAX_VALUE) {
             unlink(message);
         }
@@ -39,12 +39,12 @@ final class MessageTimers {
         }
     }
 
-    long nextDueMillis() {
+    public long nextDueMillis() {
         return newest.isEmpty() ? Long.MAX_VALUE : newest.firstKey();
     }
 
     /** Returns messages that are due, by due time and then in the order of scheduling. */
-    List<MessageRange> due(long nowMillis, int countMax) {
+    public List<MessageRange> due(long nowMillis, int countMax) {
         List<MessageRange> due = new ArrayList<>();
         int count = 0;
         for (MessageRange end : newest.values()) {

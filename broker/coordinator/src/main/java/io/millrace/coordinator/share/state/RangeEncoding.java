@@ -9,11 +9,11 @@ import java.util.function.Consumer;
 /**
  * The compact form of a {@link MessageRange} in the coordinator's log. A message takes about 5 bytes, or 13 with a key.
  */
-final class RangeEncoding {
+public final class RangeEncoding {
     private RangeEncoding() {}
 
     /** Adds the messages of a range, with their current delivery state. */
-    static void add(MessageRange range, StoredShareMessages.Builder record) {
+    public static void add(MessageRange range, StoredShareMessages.Builder record) {
         var stored = StoredMessageRange.newBuilder().setFirst(withDelivery(range.stored, range.delivery));
         for (int i = 1; i < range.size(); i++) {
             StoredShareMessage previous = range.messages.get(i - 1);
@@ -41,7 +41,7 @@ final class RangeEncoding {
      * Visits the messages of a record in either format. Throws {@link IndexOutOfBoundsException} if a list is too
      * short.
      */
-    static void forEach(StoredShareMessages record, Consumer<StoredShareMessage> visitor) {
+    public static void forEach(StoredShareMessages record, Consumer<StoredShareMessage> visitor) {
         record.getMessagesList().forEach(visitor);
         for (StoredMessageRange range : record.getRangesList()) {
             visitor.accept(range.getFirst());

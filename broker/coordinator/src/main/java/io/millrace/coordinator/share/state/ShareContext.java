@@ -7,6 +7,7 @@ import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.coordinator.runtime.StateKind;
+import io.millrace.coordinator.share.protocol.ShareLimits;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.protocol.OffsetGaps;
@@ -18,16 +19,16 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /** What the groups of one state machine share: the current event's time and output, and the use of the limits. */
-final class ShareContext {
-    final ShareLimits limits;
-    final Capacity tracked;
-    final Capacity groupBytes = StateKind.SHARE_GROUP.newCapacity();
-    final Capacity memberBytes = StateKind.GROUP_MEMBER.newCapacity();
-    final Capacity messageBytes = StateKind.SHARE_MESSAGE.newCapacity();
-    final Capacity scans = new Capacity("share_scans", ScanPlanner.SCANS_MAX);
-    final List<KeyedRecord<StoredShareRecord>> records = new ArrayList<>();
-    final List<StateChange.Completion<ShareReply>> completions = new ArrayList<>();
-    final List<Effect> effects = new ArrayList<>();
+public final class ShareContext {
+    public final ShareLimits limits;
+    public final Capacity tracked;
+    public final Capacity groupBytes = StateKind.SHARE_GROUP.newCapacity();
+    public final Capacity memberBytes = StateKind.GROUP_MEMBER.newCapacity();
+    public final Capacity messageBytes = StateKind.SHARE_MESSAGE.newCapacity();
+    public final Capacity scans = new Capacity("share_scans", ShareLimits.SCANS_MAX);
+    public final List<KeyedRecord<StoredShareRecord>> records = new ArrayList<>();
+    public final List<StateChange.Completion<ShareReply>> completions = new ArrayList<>();
+    public final List<Effect> effects = new ArrayList<>();
     Optional<Decision.Deferral> deferral = Optional.empty();
     /** Milliseconds since the epoch. It follows the monotonic clock after loading. */
     long nowMillis;
@@ -36,9 +37,9 @@ final class ShareContext {
     Owner caller = Owner.NONE;
 
     /** Common to all groups, so that a late result cannot match an effect of a recreated group. */
-    long lastEffectId;
+    private long lastEffectId;
 
-    long lastWaitId;
+    private long lastWaitId;
 
     /** How often a lane was compared with its target. Tests check that it grows with deliveries, not with lanes. */
     long laneChecks;
@@ -51,9 +52,77 @@ final class ShareContext {
     /** Unlike {@link #scans}, it includes the scans of deleted groups, which still occupy the runtime. */
     int scansInFlight;
 
-    ShareContext(ShareLimits limits) {
+    public ShareContext(ShareLimits limits) {
         this.limits = limits;
         this.tracked = new Capacity("share_tracked_messages", limits.trackedMax());
+    }
+
+    public Optional<Decision.Deferral> deferral() {
+        return deferral;
+    }
+
+    public void setDeferral(Optional<Decision.Deferral> deferral) {
+        this.deferral = deferral;
+    }
+
+    public long nowMillis() {
+        return nowMillis;
+    }
+
+    public void setNowMillis(long nowMillis) {
+        this.nowMillis = nowMillis;
+    }
+
+    public Owner caller() {
+        return caller;
+    }
+
+    public void setCaller(Owner caller) {
+        this.caller = caller;
+    }
+
+    public long laneChecks() {
+        return laneChecks;
+    }
+
+    public ClusterRole role() {
+        return role;
+    }
+
+    public void setRole(ClusterRole role) {
+        this.role = role;
+    }
+
+    public Function<PartitionKey, OffsetGaps> gaps() {
+        return gaps;
+    }
+
+    public void setGaps(Function<PartitionKey, OffsetGaps> gaps) {
+        this.gaps = gaps;
+    }
+
+    public int scansInFlight() {
+        return scansInFlight;
+    }
+
+    public long nextEffectId() {
+        return ++lastEffectId;
+    }
+
+    public long nextWaitId() {
+        return ++lastWaitId;
+    }
+
+    public void countLaneCheck() {
+        laneChecks++;
+    }
+
+    public void onScanStarted() {
+        scansInFlight++;
+    }
+
+    public void onScanEnded() {
+        scansInFlight--;
     }
 
     /**
@@ -61,15 +130,15 @@ final class ShareContext {
      * principal, so a caller cannot act as another principal's member. The separator is safe, because member ids have
      * no control characters.
      */
-    String memberKey(String memberId) {
+    public String memberKey(String memberId) {
         return caller.principal().isEmpty() ? memberId : memberId + '\n' + caller.principal();
     }
 
-    static String memberIdOf(String memberKey) {
+    public static String memberIdOf(String memberKey) {
         return memberKey.split("\n", 2)[0];
     }
 
-    StateChange<KeyedRecord<StoredShareRecord>, ShareReply> takeChange() {
+    public StateChange<KeyedRecord<StoredShareRecord>, ShareReply> takeChange() {
         StateChange<KeyedRecord<StoredShareRecord>, ShareReply> change =
                 new StateChange<>(records, completions, effects);
         records.clear();

@@ -17,6 +17,8 @@ import io.millrace.coordinator.runtime.InvariantViolation;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.share.lane.Lane;
 import io.millrace.coordinator.share.lane.LaneTable;
+import io.millrace.coordinator.share.protocol.ShareEffect;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.capacity.StateBytes;
 import io.millrace.node.security.RunAs;
@@ -43,14 +45,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The replicated state of one share group. {@link #apply} changes it, both during replay and for new decisions. The
- * exceptions are {@link MessageIntake} and {@link RetryLanes}, which change it directly and then {@link #log} an
+ * exceptions are {@code MessageIntake} and {@code RetryLanes}, which change it directly and then {@link #log} an
  * equivalent record.
  *
  * <p>A truncated log can start with records that refer to messages or chunks that were added before its start. The
  * replay ignores those references. The state is complete in the end, because the log also has a checkpoint that repeats
  * all values.
  */
-final class ShareGroupState {
+public final class ShareGroupState {
     private static final StoredDelivery FINISHED =
             StoredDelivery.newBuilder().setStatus(Status.FINISHED).build();
     private static final int MESSAGES_PER_RECORD = 250;
@@ -62,31 +64,31 @@ final class ShareGroupState {
     private static final int RECEIPT_BYTES = 160;
 
     /** The heap of the header for each byte of its encoding, with the settings that are parsed from it. */
-    static final int HEADER_BYTES_FACTOR = 4;
+    public static final int HEADER_BYTES_FACTOR = 4;
 
-    final String name;
-    final GroupMemory memory;
+    public final String name;
+    public final GroupMemory memory;
 
     /**
      * How far the group has scanned each partition. Every message below a position is finished, tracked or in a lane.
      * This holds after a failover too, because the messages and the position of a scan commit together. Only a reset
      * moves a partition's position back.
      */
-    final NavigableMap<PartitionKey, StoredCursor> cursors = new TreeMap<>();
+    public final NavigableMap<PartitionKey, StoredCursor> cursors = new TreeMap<>();
 
     /**
      * The tracked messages by sequence, which is the order of delivery within a key. A new message has a higher
      * sequence than all others. Its status changes only as {@link #mayEnter} and {@link #mayFinish} allow.
      */
-    final MessageMap ranges = new MessageMap();
+    public final MessageMap ranges = new MessageMap();
 
-    final LaneTable lanes = new LaneTable();
+    public final LaneTable lanes = new LaneTable();
 
     /**
      * The latest settlements, oldest first. A consumer that has lost a response repeats its settlement, and the lease
      * is gone by then. Without a receipt it gets LEASE_EXPIRED, which is safe, so old receipts may be dropped.
      */
-    final ArrayDeque<StoredReceipt> receipts = new ArrayDeque<>();
+    public final ArrayDeque<StoredReceipt> receipts = new ArrayDeque<>();
 
     /**
      * The values that belong to the whole group, such as its owner and its overrides of settings. Its write number
@@ -120,10 +122,30 @@ final class ShareGroupState {
     /** Null during replay, and after a change that requires a new index. */
     private @Nullable MessageIndex index;
 
-    ShareGroupState(String name, ShareContext context) {
+    public ShareGroupState(String name, ShareContext context) {
         this.name = name;
         this.context = context;
         this.memory = new GroupMemory(this, context);
+    }
+
+    public StoredShareGroup header() {
+        return header;
+    }
+
+    public ShareSettings settings() {
+        return settings;
+    }
+
+    public boolean damaged() {
+        return damaged;
+    }
+
+    public int reserved() {
+        return reserved;
+    }
+
+    public void setReserved(int reserved) {
+        this.reserved = reserved;
     }
 
     /**
@@ -131,7 +153,7 @@ final class ShareGroupState {
      * their holders can outlast a failover. The index is built again after a change of settings, a reset or the
      * deletion of a topic, and the leases then keep their deadlines.
      */
-    MessageIndex index() {
+    public MessageIndex index() {
         if (index == null) {
             index = new MessageIndex(settings);
             for (MessageRange message : ranges) {
@@ -141,7 +163,7 @@ final class ShareGroupState {
         return index;
     }
 
-    void apply(StoredShareRecord record) {
+    public void apply(StoredShareRecord record) {
         switch (record.getTypeCase()) {
             case GROUP -> {
                 if (!record.getGroup().getOverridesMap().equals(header.getOverridesMap())) {
@@ -171,18 +193,18 @@ final class ShareGroupState {
     }
 
     /** Returns the principal that created the group. */
-    Owner owner() {
+    public Owner owner() {
         return new Owner(header.getOwner(), header.getOwnerExempt());
     }
 
     /** Returns the identity for background work. The group's creator may have no rights on its topics. */
-    RunAs consumer() {
+    public RunAs consumer() {
         return new RunAs(
                 new Owner(header.getConsumer(), false), header.getConsumerHost(), header.getConsumerMechanism());
     }
 
     /** Returns the user that last set dead.letter.topic or turned on copying, if the topic and the user are known. */
-    Optional<RunAs> deadLetterAuthor() {
+    public Optional<RunAs> deadLetterAuthor() {
         StoredDeadLetterAuthor author = header.getDeadLetterAuthor();
         boolean isCurrent = header.hasDeadLetterAuthor()
                 && author.getTopic().equals(settings.deadLetterTopic())
@@ -197,7 +219,7 @@ final class ShareGroupState {
      * Returns the identity that replaces an unknown {@link #deadLetterAuthor}: the group's creator, or else its latest
      * consumer. A restored group can have neither, and then has only the rights of an anonymous client.
      */
-    RunAs assumedAuthor() {
+    public RunAs assumedAuthor() {
         if (!header.getOwner().isEmpty() && !header.getOwner().equals(header.getConsumer())) {
             return new RunAs(owner(), "", "");
         }
@@ -207,7 +229,7 @@ final class ShareGroupState {
     }
 
     /** Replaces the author in a header whose overrides are complete. */
-    static StoredShareGroup.Builder withAuthor(StoredShareGroup.Builder header, Optional<Identity> author) {
+    public static StoredShareGroup.Builder withAuthor(StoredShareGroup.Builder header, Optional<Identity> author) {
         ShareSettings settings = ShareSettings.of(header.getOverridesMap());
         if (author.isEmpty() || settings.deadLetterTopic().isEmpty()) {
             return header.clearDeadLetterAuthor();
@@ -221,43 +243,43 @@ final class ShareGroupState {
     }
 
     /** Returns the highest sequence in use, or 0. The sequences of finished messages above it are used again. */
-    long lastSequence() {
+    public long lastSequence() {
         return ranges.isEmpty() ? 0 : ranges.last().sequence() + ranges.last().size() - 1;
     }
 
-    int trackedCount() {
+    public int trackedCount() {
         return trackedCount;
     }
 
     /** Returns how many tracked messages are neither deliverable nor leased. */
-    int waitingCount() {
+    public int waitingCount() {
         return trackedCount - index().flows.deliverableCount() - index().leaseCount();
     }
 
     /** Returns a range for each tracked message, in the order of sequences and for reading only. */
-    Stream<MessageRange> messages() {
+    public Stream<MessageRange> messages() {
         return ranges.stream().flatMap(MessageRange::singles);
     }
 
-    static PartitionKey keyOf(StoredCursor cursor) {
+    public static PartitionKey keyOf(StoredCursor cursor) {
         return new PartitionKey(cursor.getTopicId(), cursor.getPartition());
     }
 
     /** Returns the group's use of memory, in tracked messages. */
-    int cost() {
+    public int cost() {
         return trackedCount + lanes.cost() + index().flows.cost();
     }
 
-    int freeLeases(PartitionKey partition) {
+    public int freeLeases(PartitionKey partition) {
         return settings.partitionLeasesMax() - index().leaseCount(partition);
     }
 
-    void applyMessage(StoredShareMessage stored) {
+    public void applyMessage(StoredShareMessage stored) {
         add(new MessageRange(stored));
     }
 
     /** Adds a range. In a replay, it can replace a message with the same sequence. */
-    void add(MessageRange range) {
+    public void add(MessageRange range) {
         MessageRange replaced = ranges.get(range.sequence());
         trackedCount += replaced == null ? range.size() : 0;
         textBytes += range.textBytes() - (replaced == null ? 0 : replaced.textBytes());
@@ -288,7 +310,7 @@ final class ShareGroupState {
      *
      * @param startsPart whether a new part starts at a position in the range
      */
-    List<MessageRange> split(MessageRange range, IntPredicate startsPart) {
+    public List<MessageRange> split(MessageRange range, IntPredicate startsPart) {
         List<MessageRange> parts = new ArrayList<>(2);
         int from = 0;
         for (int position = 1; position < range.size(); position++) {
@@ -309,7 +331,7 @@ final class ShareGroupState {
     }
 
     /** Splits ranges where necessary, and returns those with exactly the selected messages. */
-    List<MessageRange> select(Collection<MessageRange> candidates, Predicate<StoredShareMessage> isSelected) {
+    public List<MessageRange> select(Collection<MessageRange> candidates, Predicate<StoredShareMessage> isSelected) {
         List<MessageRange> selected = new ArrayList<>();
         for (MessageRange range : candidates) {
             for (MessageRange part : split(
@@ -324,7 +346,7 @@ final class ShareGroupState {
     }
 
     /** Compares the counters with the ranges, in linear time. */
-    void checkInvariants() {
+    public void checkInvariants() {
         int[] byStatus = new int[Status.FINISHED_VALUE + 1];
         long nextSequence = 0;
         long allTextBytes = 0;
@@ -427,7 +449,7 @@ final class ShareGroupState {
     }
 
     /** Charges the stored state to the owner, after dropping the receipts for which it has no memory. */
-    void chargeMemory() {
+    public void chargeMemory() {
         memory.set(GroupMemory.Part.SETTINGS, (long) HEADER_BYTES_FACTOR * header.getSerializedSize());
         memory.set(GroupMemory.Part.PARTITIONS, GroupMemory.PARTITION_BYTES * cursors.size());
         memory.set(GroupMemory.Part.MESSAGES, GroupMemory.MESSAGE_BYTES * reserved + textBytes);
@@ -435,14 +457,14 @@ final class ShareGroupState {
         memory.set(GroupMemory.Part.RECEIPTS, receiptBytes);
     }
 
-    void trimReceipts(long bytesMax) {
+    public void trimReceipts(long bytesMax) {
         while (receiptBytes > bytesMax) {
             dropOldestReceipt();
         }
     }
 
     /** Returns the state without the receipts. Each record repeats current values, so any prefix is harmless. */
-    List<KeyedRecord<StoredShareRecord>> snapshot() {
+    public List<KeyedRecord<StoredShareRecord>> snapshot() {
         if (damaged) {
             return List.of(new KeyedRecord<>(name, newRecord().setDamaged(true).build()));
         }
@@ -472,27 +494,27 @@ final class ShareGroupState {
 
     // New decisions.
 
-    static StoredShareRecord.Builder newRecord() {
+    public static StoredShareRecord.Builder newRecord() {
         return StoredShareRecord.newBuilder();
     }
 
     /** Applies a record, and adds it to the output of the current event. */
-    void write(StoredShareRecord.Builder builder) {
+    public void write(StoredShareRecord.Builder builder) {
         StoredShareRecord record = builder.build();
         apply(record);
         log(record);
     }
 
     /** Adds a record whose changes are already applied to the output of the current event. */
-    void log(StoredShareRecord record) {
+    public void log(StoredShareRecord record) {
         context.records.add(new KeyedRecord<>(name, record));
     }
 
-    void write(StoredShareGroup.Builder group) {
+    public void write(StoredShareGroup.Builder group) {
         write(newRecord().setGroup(group));
     }
 
-    void write(StoredCursor.Builder cursor) {
+    public void write(StoredCursor.Builder cursor) {
         write(newRecord().setCursor(cursor));
     }
 
@@ -501,7 +523,7 @@ final class ShareGroupState {
      *
      * @param next must depend only on the delivery state, because it is called once for a run of equal states
      */
-    void transition(Collection<MessageRange> targets, Function<MessageRange, StoredDelivery.Builder> next) {
+    public void transition(Collection<MessageRange> targets, Function<MessageRange, StoredDelivery.Builder> next) {
         Map<StoredDelivery, StoredTransition.Builder> byDelivery = new LinkedHashMap<>();
         StoredDelivery previous = null;
         StoredTransition.Builder run = null;
@@ -522,7 +544,7 @@ final class ShareGroupState {
     }
 
     /** Gives the followers of a key run the lease of its first message. */
-    void leaseFollowers(List<MessageRange> run) {
+    public void leaseFollowers(List<MessageRange> run) {
         MessageRange first = run.get(0);
         InvariantViolation.check(
                 first.status() == Status.LEASED
@@ -546,7 +568,7 @@ final class ShareGroupState {
     }
 
     /**
-     * Returns whether a transition is legal; see the diagram in {@link LeaseManager}. The callers take their messages
+     * Returns whether a transition is legal; see the diagram in {@code LeaseManager}. The callers take their messages
      * from the index, so an illegal transition is always a bug, and cannot be caused by the contents of the log.
      */
     private boolean mayEnter(MessageRange message, Status next) {
@@ -574,7 +596,7 @@ final class ShareGroupState {
     }
 
     /** Removes messages for good, and counts them. */
-    void finish(Collection<MessageRange> targets, ShareEffect.Outcome outcome) {
+    public void finish(Collection<MessageRange> targets, ShareEffect.Outcome outcome) {
         if (targets.isEmpty()) {
             return;
         }
@@ -589,13 +611,13 @@ final class ShareGroupState {
     }
 
     /** Stops tracking messages that are finished, or that the same event adds to lanes. */
-    void untrack(Collection<MessageRange> targets) {
+    public void untrack(Collection<MessageRange> targets) {
         StoredTransition.Builder transition = StoredTransition.newBuilder().setDelivery(FINISHED);
         targets.forEach(range -> addSequences(range, transition));
         write(newRecord().setTransition(transition));
     }
 
-    void countFinished(PartitionKey partition, ShareEffect.Outcome outcome, long count) {
+    public void countFinished(PartitionKey partition, ShareEffect.Outcome outcome, long count) {
         StoredCursor cursor = cursors.get(partition);
         if (cursor != null && outcome == ShareEffect.Outcome.LOST) {
             write(cursor.toBuilder().setLost(cursor.getLost() + count));
@@ -605,7 +627,7 @@ final class ShareGroupState {
         count(outcome, count);
     }
 
-    void count(ShareEffect.Outcome outcome, long count) {
+    public void count(ShareEffect.Outcome outcome, long count) {
         if (count > 0) {
             context.effects.add(new ShareEffect.Count(outcome, count));
         }

@@ -1,0 +1,91 @@
+package io.millrace.coordinator.share.lease;
+
+import io.millrace.coordinator.share.state.GroupMemory;
+import io.millrace.coordinator.share.state.ShareContext;
+import io.millrace.coordinator.share.state.ShareGroupState;
+import io.millrace.node.capacity.StateBytes;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+
+/**
+ * The requests of one group that wait for messages, longest wait first, so that idle consumers take turns. They are not
+ * stored, because the runtime sends them to the next coordinator.
+ *
+ * <p>A request must be removed as soon as its response could no longer reach the consumer. Its leases would otherwise
+ * expire, and use up a retry.
+ */
+public final class WaitingRequests {
+    private static final int FIXED_BYTES = 700;
+    private static final int BYTES_PER_TOPIC_OR_PARTITION = 128;
+
+    /** A stream has up to four requests in flight, and a Kafka consumer one for each broker. */
+    private static final int PER_MEMBER_MAX = 16;
+
+    /** The key under which the runtime defers the response to a request. */
+    public record WaitId(String group, long number) {}
+
+    record Waiter(WaitId id, LeaseRequest request) {}
+
+    private final ShareGroupState state;
+    private final ShareContext context;
+    private final Map<WaitId, Waiter> byId = new LinkedHashMap<>();
+    private final Map<String, List<Waiter>> byMember = new HashMap<>();
+
+    WaitingRequests(ShareGroupState state, ShareContext context) {
+        this.state = state;
+        this.context = context;
+    }
+
+    /** Adds a request. If the group has no memory for it, it gets no messages, and returns when its wait times out. */
+    WaitId add(LeaseRequest request) {
+        Waiter waiter = new Waiter(new WaitId(state.name, context.nextWaitId()), request);
+        // A client can send requests without joining the group, so they need a limit of their own.
+        if (byId.size() < PER_MEMBER_MAX * context.limits.membersMax()
+                && state.memory.check(GroupMemory.Part.WAITS, bytesOf(request)).isEmpty()) {
+            state.memory.add(GroupMemory.Part.WAITS, bytesOf(request));
+            byId.put(waiter.id(), waiter);
+            byMember.computeIfAbsent(request.memberId(), absent -> new ArrayList<>(1))
+                    .add(waiter);
+        }
+        return waiter.id();
+    }
+
+    /** Does nothing if the request no longer waits. */
+    void remove(WaitId id) {
+        Waiter waiter = byId.remove(id);
+        if (waiter != null) {
+            state.memory.add(GroupMemory.Part.WAITS, -bytesOf(waiter.request()));
+            byMember.computeIfPresent(waiter.request().memberId(), (member, waiters) -> {
+                waiters.removeIf(other -> other.id().equals(id));
+                return waiters.isEmpty() ? null : waiters;
+            });
+        }
+    }
+
+    /** Removes some requests of a member, and returns them. */
+    List<Waiter> removeIf(String memberId, Predicate<LeaseRequest> condition) {
+        List<Waiter> removed = byMember.getOrDefault(memberId, List.of()).stream()
+                .filter(waiter -> condition.test(waiter.request()))
+                .toList();
+        removed.forEach(waiter -> remove(waiter.id()));
+        return removed;
+    }
+
+    /** Returns a view, longest wait first. */
+    Collection<Waiter> all() {
+        return byId.values();
+    }
+
+    private static long bytesOf(LeaseRequest request) {
+        return FIXED_BYTES
+                + 2 * StateBytes.of(request.memberId())
+                + (long) BYTES_PER_TOPIC_OR_PARTITION
+                        * (request.command().getTopicIdsCount()
+                                + request.command().getPartitionsCount());
+    }
+}

@@ -1,0 +1,356 @@
+package io.millrace.coordinator.share.protocol;
+
+import static io.millrace.controller.setting.TextType.oneOf;
+import static io.millrace.controller.setting.TextType.wholeNumbers;
+
+import io.millrace.common.net.ClientText;
+import io.millrace.controller.setting.Setting;
+import io.millrace.controller.setting.SettingCatalog;
+import io.millrace.controller.setting.SettingType;
+import io.millrace.controller.setting.TextType;
+import io.millrace.coordinator.format.StoredDelivery;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
+import io.millrace.protocol.TopicName;
+import java.time.Duration;
+import java.time.format.DateTimeParseException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The settings of a share group. {@code docs/reference/share-group-settings.md} is generated from their definitions.
+ *
+ * @param values all settings by name, including defaults
+ * @param startPosition the position in a new topic, as a constant of {@link ShareEffect}
+ * @param startAgeMillis the duration of {@code by_duration}, or else 0
+ * @param deadLetterTopic the topic for dead letters in Kafka's format (KIP-1191), or empty
+ * @param keyLeasesMax 0 if the leases of a fairness key are not limited
+ * @param ttlMillis 0 if messages do not expire
+ * @param breakerPercent 0 if the circuit breaker is off
+ */
+public record ShareSettings(
+        SortedMap<String, String> values,
+        boolean kafkaDefaults,
+        boolean keyOrdered,
+        long startPosition,
+        long startAgeMillis,
+        boolean readCommitted,
+        boolean deadLetters,
+        String deadLetterTopic,
+        boolean copiesDeadLetters,
+        boolean renewable,
+        int partitionLeasesMax,
+        int sessionMillis,
+        int heartbeatMillis,
+        String filter,
+        Classification classification,
+        boolean strictPriority,
+        int keyLeasesMax,
+        int leaseMillis,
+        int retriesMax,
+        boolean isolatesLastAttempt,
+        long backoffMillis,
+        long backoffMillisMax,
+        long ttlMillis,
+        int breakerPercent,
+        long breakerPauseMillis) {
+    public static final String FILTER = "filter";
+    public static final String PRIORITY = "priority";
+    public static final String FAIRNESS_KEY = "fairness.key";
+    public static final String NAMED_TOPIC = "dead.letter.topic";
+    public static final List<String> EXPRESSIONS = List.of(FILTER, PRIORITY, FAIRNESS_KEY);
+
+    /** The override of a group that a Kafka client has created. */
+    public static final Map<String, String> KAFKA = Map.of("defaults", "kafka");
+
+    private static final String BY_DURATION = "by_duration:";
+
+    private static final long DAY_MILLIS = 86_400_000;
+
+    private static final TextType<Boolean> FLAG =
+            oneOf("false", "true").map(SettingType.Kind.BOOLEAN, Boolean::valueOf);
+    private static final TextType<String> POSITION = TextType.of(
+            SettingType.Kind.STRING,
+            "earliest, latest, or a duration such as by_duration:PT1H",
+            text -> text.matches("earliest|latest") || durationMillis(text).isPresent()
+                    ? Optional.of(text)
+                    : Optional.empty());
+
+    private static final List<Setting<?>> DEFINED = new ArrayList<>();
+    private static final Setting<String> DEFAULTS =
+            define("defaults", null, oneOf("millrace", "kafka"), "millrace", "Which defaults the other settings have.");
+    private static final Setting<String> ORDERING =
+            define("ordering", null, oneOf("none", "key"), "none", "Whether each key is delivered in order.");
+    private static final Setting<String> START = define(
+            "auto.offset.reset", "share.auto.offset.reset", POSITION, "earliest", "Where the group starts in a topic.");
+    private static final Setting<String> ISOLATION = define(
+            "isolation.level",
+            "share.isolation.level",
+            oneOf("read_uncommitted", "read_committed"),
+            "read_committed",
+            "Which messages are delivered. After a change, aborted messages that were read ahead count as LOST.");
+    private static final Setting<Boolean> DEAD_LETTERS = define(
+            "dead.letters",
+            null,
+            FLAG,
+            "true",
+            "With false, dead letters are discarded, unless dead.letter.topic is set.");
+    private static final Setting<String> DEAD_LETTER_TOPIC = define(
+            NAMED_TOPIC,
+            "errors.deadletterqueue.topic.name",
+            TextType.of(SettingType.Kind.STRING, "a topic name that does not start with __", text -> Optional.of(text)
+                    .filter(name ->
+                            name.isEmpty() || (TopicName.validationError(name).isEmpty() && !name.startsWith("__")))),
+            "",
+            "An existing topic that gets the dead letters in Kafka's format, instead of TOPIC.dlq.");
+    private static final Setting<Boolean> DEAD_LETTER_COPY = define(
+            "dead.letter.copy",
+            "errors.deadletterqueue.copy.record.enable",
+            FLAG,
+            "false",
+            "Whether a record in dead.letter.topic has the original key and value.");
+    private static final Setting<Boolean> RENEWABLE = define(
+            "lease.renewable",
+            "share.renew.acknowledge.enable",
+            FLAG,
+            "true",
+            "Whether Kafka consumers may renew leases.");
+    private static final Setting<Long> LEASES_MAX = define(
+            "partition.max.leases",
+            "share.partition.max.record.locks",
+            wholeNumbers(1, 20_000),
+            "20000",
+            "The most leases in one partition.");
+    private static final Setting<Long> SESSION = define(
+            "session.timeout.ms",
+            "share.session.timeout.ms",
+            wholeNumbers(20_000, 3_600_000),
+            "45000",
+            "How long a silent member stays in the group.");
+    private static final Setting<Long> HEARTBEAT = define(
+            "heartbeat.interval.ms",
+            "share.heartbeat.interval.ms",
+            wholeNumbers(100, 15_000),
+            "5000",
+            "The heartbeat interval of Kafka consumers.");
+    private static final Setting<String> EXPRESSION =
+            define(FILTER, null, TextType.TEXT, "", "Selects messages. A change does not affect those read ahead.");
+    private static final Setting<String> LEVEL = define(
+            PRIORITY,
+            null,
+            TextType.TEXT,
+            "",
+            "An expression for a message's level, from 0 to 9. Higher levels go first. If it fails, the level is 0.");
+    private static final Setting<Boolean> STRICT = define(
+            "priority.strict",
+            null,
+            FLAG,
+            "false",
+            "With false, one delivery in ten goes to a lower priority while urgent messages wait. With true, none does.");
+    private static final Setting<String> FAIRNESS = define(
+            FAIRNESS_KEY,
+            null,
+            TextType.TEXT,
+            "",
+            "An expression for a key, such as a tenant. The keys of a level get equal shares of its deliveries.");
+    private static final Setting<Long> KEY_LEASES_MAX = define(
+            "fairness.max.leases",
+            null,
+            wholeNumbers(0, 20_000),
+            "0",
+            "The most leases of one fairness key, in all levels. 0 turns it off. It needs fairness.key.");
+    private static final Setting<Long> LEASE = define(
+            "lease.ms",
+            "share.record.lock.duration.ms",
+            wholeNumbers(100, DAY_MILLIS / 2),
+            "30000",
+            "The duration of a lease. Automatic renewal needs 1000 or more.");
+    private static final Setting<Long> RETRIES = define(
+            "max.retries",
+            "share.delivery.count.limit",
+            wholeNumbers(0, 1_000_000),
+            "15",
+            "The number of deliveries after the first. Kafka's config also counts the first.");
+    private static final Setting<Boolean> ISOLATED = define(
+            "last.retry.isolated",
+            null,
+            FLAG,
+            "true",
+            "Whether the last retry of a message is delivered alone, if another message may have caused its failure.");
+    private static final Setting<Long> BACKOFF = define(
+            "retry.backoff.ms",
+            null,
+            wholeNumbers(0, DAY_MILLIS),
+            "1000",
+            "The delay before the first retry. It doubles with each retry.");
+    private static final Setting<Long> BACKOFF_MAX =
+            define("retry.backoff.max.ms", null, wholeNumbers(0, DAY_MILLIS), "60000", "The longest backoff.");
+    private static final Setting<Long> TTL = define(
+            "ttl.ms",
+            null,
+            wholeNumbers(0, 3_650 * DAY_MILLIS),
+            "0",
+            "The age, from the record's timestamp, at which a message becomes a dead letter. 0 turns it off.");
+    private static final Setting<Long> BREAKER_PERCENT = define(
+            "circuit.breaker.failure.percent",
+            null,
+            wholeNumbers(0, 100),
+            "0",
+            "The share of failures in the last 20 outcomes that pauses the group. With fairness.key, the same share of"
+                    + " the active keys must be failing. 0 turns it off.");
+    private static final Setting<Long> BREAKER_PAUSE = define(
+            "circuit.breaker.pause.ms",
+            null,
+            wholeNumbers(100, DAY_MILLIS),
+            "30000",
+            "The interval between probes while the group is paused.");
+
+    /** Must come after the definitions. */
+    public static final SettingCatalog CATALOG = new SettingCatalog("share group", DEFINED);
+
+    private static final Map<String, String> KAFKA_DEFAULTS = Map.of(
+            START.name(),
+            "latest",
+            ISOLATION.name(),
+            "read_uncommitted",
+            DEAD_LETTERS.name(),
+            "false",
+            LEASES_MAX.name(),
+            "2000",
+            RETRIES.name(),
+            "4",
+            BACKOFF.name(),
+            "0",
+            BACKOFF_MAX.name(),
+            "30000");
+
+    public static final ShareSettings DEFAULT = of(Map.of());
+
+    /**
+     * Parses overrides. It does not compile expressions, and ignores the names that a later version has added.
+     *
+     * @throws ApiException if a value is invalid
+     */
+    public static ShareSettings of(Map<String, String> overrides) {
+        SortedMap<String, String> all = new TreeMap<>();
+        DEFINED.forEach(setting -> all.put(setting.name(), setting.defaultText().orElseThrow()));
+        all.putAll(overrides.entrySet().containsAll(KAFKA.entrySet()) ? KAFKA_DEFAULTS : Map.of());
+        all.putAll(overrides);
+        String start = all.getOrDefault(START.name(), "");
+        long startPosition =
+                switch (start) {
+                    case "earliest" -> ShareEffect.EARLIEST;
+                    case "latest" -> ShareEffect.LATEST;
+                    default -> ShareEffect.BY_DURATION;
+                };
+        return new ShareSettings(
+                Collections.unmodifiableSortedMap(all),
+                get(all, DEFAULTS).equals("kafka"),
+                get(all, ORDERING).equals("key"),
+                startPosition,
+                durationMillis(get(all, START)).orElse(0L),
+                get(all, ISOLATION).equals("read_committed"),
+                get(all, DEAD_LETTERS) || !get(all, DEAD_LETTER_TOPIC).isEmpty(),
+                get(all, DEAD_LETTER_TOPIC),
+                get(all, DEAD_LETTER_COPY),
+                get(all, RENEWABLE),
+                get(all, LEASES_MAX).intValue(),
+                get(all, SESSION).intValue(),
+                get(all, HEARTBEAT).intValue(),
+                get(all, EXPRESSION),
+                new Classification(get(all, LEVEL), get(all, FAIRNESS)),
+                get(all, STRICT),
+                get(all, FAIRNESS).isEmpty() ? 0 : get(all, KEY_LEASES_MAX).intValue(),
+                get(all, LEASE).intValue(),
+                get(all, RETRIES).intValue(),
+                get(all, ISOLATED),
+                get(all, BACKOFF),
+                get(all, BACKOFF_MAX),
+                get(all, TTL),
+                get(all, BREAKER_PERCENT).intValue(),
+                get(all, BREAKER_PAUSE));
+    }
+
+    /** Returns the problem with a change, if it has an unknown name or an invalid value. */
+    public static Optional<ApiError> validate(Map<String, String> changes, List<String> reset) {
+        SortedSet<String> unknown = new TreeSet<>(changes.keySet());
+        unknown.addAll(reset);
+        unknown.removeAll(CATALOG.names());
+        if (!unknown.isEmpty()) {
+            return Optional.of(new RequestError.InvalidRequest(
+                    "settings",
+                    "'" + ClientText.escape(unknown.first()) + "' is unknown; use one of " + DEFAULT.values.keySet()));
+        }
+        try {
+            of(changes);
+            return Optional.empty();
+        } catch (ApiException e) {
+            return Optional.of(e.error());
+        }
+    }
+
+    /** Returns whether a change sets dead.letter.topic or turns on copying, which makes its caller their author. */
+    public static boolean directsDeadLetters(Map<String, String> changes) {
+        return changes.containsKey(NAMED_TOPIC) || "true".equals(changes.get(DEAD_LETTER_COPY.name()));
+    }
+
+    /** Returns whether the group has priorities or fairness keys. */
+    public boolean classifies() {
+        return !classification.isEmpty();
+    }
+
+    /**
+     * Returns whether a delivery follows the rules of {@code LastAttempts}.
+     *
+     * @param ahead 0 for the current delivery of a leased message, 1 for its next one, and so on
+     */
+    public boolean isIsolated(StoredDelivery delivery, int ahead) {
+        return isolatesLastAttempt
+                && !delivery.getFailedAlone()
+                && delivery.getCount() + ahead > Math.max(1, retriesMax);
+    }
+
+    /** Returns the delay after the failure of a delivery, whose count starts at 1. */
+    public long backoffAfter(int deliveryCount) {
+        return Math.min(backoffMillis << Math.min(deliveryCount - 1, 30), Math.max(backoffMillis, backoffMillisMax));
+    }
+
+    private static Optional<Long> durationMillis(String start) {
+        if (!start.startsWith(BY_DURATION) || start.length() > 64) {
+            return Optional.empty();
+        }
+        try {
+            long millis = Duration.parse(start.substring(BY_DURATION.length())).toMillis();
+            return millis < 0 ? Optional.empty() : Optional.of(millis);
+        } catch (DateTimeParseException | ArithmeticException e) {
+            return Optional.empty();
+        }
+    }
+
+    private static <T> Setting<T> define(
+            String name, @Nullable String alias, SettingType<T> type, String byDefault, String description) {
+        Setting<T> setting = Setting.of(name, alias, type, byDefault, Setting.Scope.GROUP, description);
+        DEFINED.add(setting);
+        return setting;
+    }
+
+    private static <T> T get(Map<String, String> all, Setting<T> setting) {
+        String text = all.getOrDefault(setting.name(), "");
+        SettingType<T> type = setting.type();
+        try {
+            return type.parse(text);
+        } catch (IllegalArgumentException e) {
+            String problem = "is '" + ClientText.escape(text) + "', but must be " + type.expected();
+            throw new RequestError.InvalidRequest(setting.name(), problem).asException();
+        }
+    }
+}

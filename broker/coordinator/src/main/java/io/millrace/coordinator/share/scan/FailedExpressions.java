@@ -1,0 +1,59 @@
+package io.millrace.coordinator.share.scan;
+
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.share.protocol.ShareResult.ExpressionFailure;
+import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.v1.ExpressionFailures;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+
+/**
+ * The records on which a group's current expressions have failed, for its description and for the health report. They
+ * are not stored, so a new coordinator counts from zero.
+ */
+public final class FailedExpressions {
+    public static final long UNHEALTHY_MILLIS = 3_600_000;
+
+    /** Missing fields are counted separately, so that they cannot hide the latest error of another kind. */
+    private record Kind(String setting, boolean isMissingField) {}
+
+    private record Tally(long count, PartitionKey partition, ExpressionFailure latest, long atMillis) {}
+
+    private final Map<Kind, Tally> tallies = new LinkedHashMap<>();
+
+    void add(PartitionKey partition, ExpressionFailure failure, long nowMillis) {
+        tallies.compute(
+                new Kind(failure.setting(), failure.isMissingField()),
+                (kind, known) -> new Tally(known == null ? 1 : known.count() + 1, partition, failure, nowMillis));
+    }
+
+    /** Forgets the failures of the expressions that differ between two sets of settings. */
+    public void onSettingsChanged(Map<String, String> before, Map<String, String> after) {
+        tallies.keySet().removeIf(kind -> !Objects.equals(before.get(kind.setting()), after.get(kind.setting())));
+    }
+
+    /**
+     * Returns whether an expression has failed recently. A missing header or field does not count, because a correct
+     * filter meets those on any topic with several kinds of records.
+     */
+    public boolean isUnhealthy(long nowMillis) {
+        return tallies.values().stream()
+                .anyMatch(tally -> !tally.latest().isMissingField() && nowMillis - tally.atMillis() < UNHEALTHY_MILLIS);
+    }
+
+    public List<ShareReply.FailedExpression> describe() {
+        return tallies.values().stream()
+                .map(tally -> ShareReply.FailedExpression.newBuilder()
+                        .setTopicId(tally.partition().topicId())
+                        .setSummary(ExpressionFailures.newBuilder()
+                                .setSetting(tally.latest().setting())
+                                .setCount(tally.count())
+                                .setLastError(tally.latest().error())
+                                .setPartition(tally.partition().partition())
+                                .setOffset(tally.latest().offset()))
+                        .build())
+                .toList();
+    }
+}

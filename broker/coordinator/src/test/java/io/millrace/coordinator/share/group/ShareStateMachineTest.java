@@ -1,0 +1,1390 @@
+package io.millrace.coordinator.share.group;
+
+import static io.millrace.coordinator.share.protocol.ShareMessages.command;
+import static io.millrace.coordinator.share.protocol.ShareMessages.rejected;
+import static io.millrace.coordinator.share.protocol.ShareMessages.reply;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.common.memory.MemoryPool;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareCommand.Action;
+import io.millrace.coordinator.format.SharePortableState;
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.format.StoredCursor;
+import io.millrace.coordinator.format.StoredDelivery;
+import io.millrace.coordinator.format.StoredDelivery.Status;
+import io.millrace.coordinator.format.StoredShareMessage;
+import io.millrace.coordinator.format.StoredShareRecord;
+import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.coordinator.runtime.Decision;
+import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.InvariantViolation;
+import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.runtime.Roles;
+import io.millrace.coordinator.runtime.StateChange;
+import io.millrace.coordinator.share.ShareCoordinator;
+import io.millrace.coordinator.share.protocol.Lease;
+import io.millrace.coordinator.share.protocol.MessageLocation;
+import io.millrace.coordinator.share.protocol.ShareEffect;
+import io.millrace.coordinator.share.protocol.ShareLimits;
+import io.millrace.coordinator.share.protocol.ShareMessages;
+import io.millrace.coordinator.share.protocol.ShareResult;
+import io.millrace.coordinator.share.protocol.ShareSettings;
+import io.millrace.coordinator.share.scan.FailedExpressions;
+import io.millrace.coordinator.share.state.GroupMemory;
+import io.millrace.coordinator.share.state.RangeEncoding;
+import io.millrace.coordinator.share.state.ShareContext;
+import io.millrace.coordinator.share.state.ShareGroupState;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.error.ApiException;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.security.RunAs;
+import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.standby.ClusterRole.Kind;
+import io.millrace.protocol.v1.ShareGroupPartition;
+import io.millrace.protocol.v1.ShareGroupSummary;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests one group on one partition. Effects complete at once, except for scans at the end of the log. */
+class ShareStateMachineTest {
+    private static final PartitionKey PARTITION = new PartitionKey(5, 0);
+    private static final long DEAD_LETTER_TOPIC = 6;
+
+    private final List<StoredShareMessage> topic = new ArrayList<>();
+    private final List<ShareEffect.FailedMessage> deadLetters = new ArrayList<>();
+    private final List<KeyedRecord<StoredShareRecord>> log = new ArrayList<>();
+    private final List<Effect> effects = new ArrayList<>();
+    private final List<StateChange.Completion<ShareReply>> completions = new ArrayList<>();
+    private ShareStateMachine machine = new ShareStateMachine(ShareLimits.DEFAULT, 1);
+    private long now = 1;
+    private long logStart;
+    /** The attempts at the dead letter of this offset are collected instead of completed. */
+    private long unwritable = -1;
+
+    private final List<ShareEffect.WriteDeadLetters> stalled = new ArrayList<>();
+    private final List<ShareResult.ExpressionFailure> failures = new ArrayList<>();
+    private Owner caller = Owner.NONE;
+
+    @Test
+    void standbyKeepsLeasesUntilTheCopierReplacesTheGroup() {
+        join(Map.of());
+        produce(0, 3);
+        assertThat(acquire("a", 3)).hasSize(3);
+        collect(machine.metadataChanged(Roles.of(Kind.STANDBY, 1), now));
+        int records = log.size();
+        advance(2 * ShareGroup.UNUSED_MILLIS_MAX);
+        var copy = send(command("g").setReadCopy(true)).getExported().getState().toBuilder();
+        assertThat(log).hasSize(records);
+
+        send(command("g").setNonce("copy").setWriteCopy(copy.removeMessages(1)));
+        assertThat(send(command("g").setReadCopy(true)).getExported().getState().getMessagesCount())
+                .isEqualTo(2);
+        failOver();
+        assertThat(acquire("b", 3)).containsExactly(0L, 2L);
+    }
+
+    @Test
+    void failingFilterIsUnhealthyForAnHourUnlessOnlyAFieldIsMissing() {
+        join(Map.of("filter", "int(headers.level) > 5"));
+        failures.add(new ShareResult.ExpressionFailure(0, "filter", "missing", true));
+        produce(0, 1);
+        acquire("a", 1);
+        advance(5_000);
+        assertThat(describe("g").getExpressionFailuresCount()).isEqualTo(1);
+        assertThat(machine.load().groupsWithFailingExpressions()).isEmpty();
+
+        failures.add(new ShareResult.ExpressionFailure(1, "filter", "not a number", false));
+        failures.add(new ShareResult.ExpressionFailure(2, "filter", "missing", true));
+        produce(0, 2);
+        acquire("a", 2);
+        advance(5_000);
+        assertThat(machine.load().groupsWithFailingExpressions()).containsExactly("g");
+
+        advance(FailedExpressions.UNHEALTHY_MILLIS);
+        assertThat(machine.load().groupsWithFailingExpressions()).isEmpty();
+        assertThat(describe("g").getExpressionFailuresList())
+                .extracting(ShareReply.FailedExpression::getSummary)
+                .extracting(it -> it.getCount() + " " + it.getLastError() + " at " + it.getOffset())
+                .containsExactly("2 missing at 2", "1 not a number at 1");
+    }
+
+    @Test
+    void partlyRejectedHeartbeatRecordsItsConsumer() {
+        RunAs eve = new RunAs(new Owner("User:eve", false), "127.0.0.1", "password");
+        var topics =
+                List.of(ShareCommands.subscribedTopic("t", 5, 1), ShareCommands.subscribedTopic("huge", 7, 100_000));
+
+        var decision =
+                machine.handle(ShareCommands.heartbeat("g", "a", topics, eve).build(), eve.owner(), now);
+
+        assertThat(decision.reply()).matches(ShareReply::hasRejected);
+        assertThat(decision.change().effects()).extracting(Effect::tenant).containsExactly("User:eve");
+    }
+
+    @Test
+    void idlePartitionsOfALargeTopicAreNotScannedRepeatedly() {
+        var topics = List.of(ShareCommands.subscribedTopic("t", 5, 1_100));
+        RunAs consumer = new RunAs(caller, "127.0.0.1", "password");
+        var joined = machine.handle(
+                ShareCommands.heartbeat("g", "a", topics, consumer).build(), caller, now);
+        List<Effect> scans = new ArrayList<>(joined.change().effects());
+        scans.addAll(machine.handle(ShareCommands.acquire("g", "a", 5, 1, 0).build(), caller, now)
+                .change()
+                .effects());
+
+        for (int round = 0; round < 2; round++) { // the lookup of the start, and the first scan
+            List<Effect> ended = List.copyOf(scans);
+            scans.clear();
+            for (Effect scan : ended) {
+                var nothing = new ShareResult.Scanned("g", ((ShareEffect.Scan) scan).id(), List.of(), 0, 0);
+                scans.addAll(machine.effectEnded(nothing, now).effects());
+            }
+        }
+
+        assertThat(scans).hasSize(1_100).allMatch(Effect::isLongPoll);
+    }
+
+    @Test
+    void restoredGroupRunsAsThePrincipalThatAltersIt() {
+        restore(0, List.of());
+        caller = new Owner("User:eve", false);
+
+        send(ShareCommands.alter("g", Map.of("ttl.ms", "1")));
+
+        assertThat(effects).extracting(Effect::tenant).containsExactly("User:eve");
+    }
+
+    @Test
+    void onlyAGroupWithoutPositionsExpiresAndAFailoverKeepsItsAge() {
+        join(Map.of());
+        send(ShareCommands.alter("unused", Map.of()));
+        advance(ShareGroup.UNUSED_MILLIS_MAX - 5_000);
+        failOver();
+        assertThat(send(ShareCommands.describe("unused"))).matches(ShareReply::hasDescribed);
+        advance(5_000);
+        assertThat(send(ShareCommands.describe("unused"))).matches(ShareReply::hasRejected);
+        advance(ShareGroup.UNUSED_MILLIS_MAX);
+        assertThat(send(ShareCommands.describe("g"))).matches(ShareReply::hasDescribed);
+        assertThat(machine.capacities().get(0).used() / GroupMemory.GROUP_BYTES).isOne();
+    }
+
+    @Test
+    void principalTracksNineTenthsOfTheMessagesAndKeepsItsLeasesAfterAFailover() {
+        Owner bob = new Owner("User:bob", false);
+        caller = bob;
+        IntStream.rangeClosed(1, 12_500).forEach(key -> produce(key, 16)); // too few messages of a key for a lane
+        join(Map.of("ordering", "key"));
+        assertThat(acquire("a", 1)).containsExactly(0L);
+        assertThat(machine.load().tracked())
+                .as("scanning stops a tenth below the share")
+                .isEqualTo(162_000);
+        failOver();
+        caller = new Owner("User:eve", false);
+        send(ShareCommands.leave("g", "a"));
+        assertThat(settle("a", Action.REJECT, 0)).isFalse();
+        caller = bob;
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
+    }
+
+    @Test
+    void failingMessageBlocksOnlyItsKeyAndMemoryIsBounded() {
+        produce(1, 100_001);
+        produce(2, 1);
+        produce(1, 100_000);
+        join(Map.of("ordering", "key"));
+        assertThat(acquire("a", 10)).containsExactly(0L, 100_001L);
+        settle("a", Action.RELEASE, 0);
+        assertThat(acquire("b", 10)).isEmpty();
+        assertThat(machine.load().tracked()).isLessThan(2 * ShareLimits.DEFAULT.readAhead());
+        advance(1_000);
+        assertThat(acquire("b", 10)).containsExactly(0L);
+        settle("b", Action.ACKNOWLEDGE, 0);
+        assertThat(acquire("b", 10)).containsExactly(1L);
+    }
+
+    @Test
+    void failingDeadLetterTopicDoesNotStopTheQueue() {
+        stallFirstDeadLetter(30_001, ShareResult.FailureScope.TARGET);
+        for (int i = 0; i < 30; i++) {
+            List<Long> offsets = acquire("a", 1_000);
+            assertThat(offsets).hasSize(1_000);
+            send(ShareCommands.settle("g", "a", ShareCommands.leaseAction(PARTITION, offsets, Action.REJECT)));
+        }
+        assertThat(deadLetters).isEmpty();
+        assertThat(progress().getSummary().getBacklog()).isEqualTo(30_001);
+    }
+
+    @Test
+    void unwritableDeadLetterBlocksOnlyItselfAndStaysSkipped() {
+        stallFirstDeadLetter(2, ShareResult.FailureScope.RECORD);
+        acquire("a", 1);
+        settle("a", Action.REJECT, 1);
+        assertThat(deadLetters).extracting(letter -> letter.location().offset()).containsExactly(1L);
+
+        collect(machine.skip(stalled.get(0), 0, now));
+        failOver();
+        assertThat(machine.isPending(stalled.get(0), 0)).isFalse();
+        assertThat(progress()).isEqualTo(finishedAt(2, 1, 1));
+    }
+
+    private void stallFirstDeadLetter(int messages, ShareResult.FailureScope scope) {
+        unwritable = 0;
+        produce(0, messages);
+        join(Map.of());
+        acquire("a", 1);
+        settle("a", Action.REJECT, 0);
+        send(new ShareResult.DeadLettersFailed("g", stalled.get(0).id(), scope));
+    }
+
+    @Test
+    void defaultRetriesOutlastAnOutageOfTenMinutes() {
+        produce(1, 1);
+        join(Map.of());
+        for (int second = 0; second < 600; second++) {
+            acquire("a", 1).forEach(offset -> settle("a", Action.RELEASE, offset));
+            advance(1_000);
+        }
+        assertThat(deadLetters).isEmpty();
+        advance(60_000);
+        assertThat(acquire("a", 1)).containsExactly(0L);
+    }
+
+    @Test
+    void retriesBackOffAcrossFailoversAndEndInOneDeadLetter() {
+        produce(1, 1);
+        join(Map.of("max.retries", "3"));
+        for (long backoff : List.of(1_000, 2_000, 4_000)) {
+            assertThat(acquire("a", 1)).containsExactly(0L);
+            settle("a", Action.RELEASE, 0);
+            failOver();
+            advance(backoff - 1);
+            assertThat(acquire("a", 1)).isEmpty();
+            advance(1);
+        }
+        acquire("a", 1);
+        settle("a", Action.RELEASE, 0);
+        assertThat(deadLetters)
+                .extracting(ShareEffect.FailedMessage::retryCount)
+                .containsExactly(3);
+        assertThat(progress()).isEqualTo(finishedAt(1, 1, 0));
+        assertThat(ShareSettings.DEFAULT.backoffAfter(1_000)).isEqualTo(60_000);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"release,1", "release,4", "hang,1", "hang,4", "crash,1", "crash,4"})
+    void badMessageIsTheOnlyDeadLetter(String failure, String retries) {
+        produce(0, 100);
+        join(Map.of("max.retries", retries));
+        String member = "a";
+        for (int round = 0; round < 1_000 && progress().getSummary().getStartOffset() < 100; round++) {
+            List<Long> held = new ArrayList<>();
+            while (held.addAll(acquire(member, 30))) {} // the consumer prefetches all that it can get
+            for (long offset : held) {
+                if (!held.contains(50L) || failure.equals("release")) {
+                    settle(member, held.contains(50L) ? Action.RELEASE : Action.ACKNOWLEDGE, offset);
+                }
+            }
+            member = failure.equals("crash") ? "a" + round : member;
+            advance(30_000);
+        }
+
+        assertThat(deadLetters).extracting(letter -> letter.location().offset()).containsExactly(50L);
+        assertThat(progress()).isEqualTo(finishedAt(100, 1, 0));
+    }
+
+    @Test
+    void waitingRequestsGetTheirLeasesInTheEventThatTracksTheMessages() {
+        join(Map.of());
+        var first = await(request("a", 1));
+        var second = await(request("b", 5));
+        var scan = (ShareEffect.Scan) effects.remove(0);
+        produce(0, 3);
+
+        var change = machine.effectEnded(new ShareResult.Scanned("g", scan.id(), topic, 3, 0), now);
+
+        completions.addAll(change.completions());
+        assertThat(first.get()).containsExactly(0L);
+        assertThat(second.get()).containsExactly(1L, 2L);
+        assertThat(change.effects()).filteredOn(Effect::isReadOnly).hasSize(1);
+    }
+
+    @Test
+    void requestsThatTheirSendersHaveGivenUpGetNoLeases() {
+        join(Map.of());
+        var left = await(request("left", 1));
+        send(ShareCommands.leave("g", "left"));
+        var disconnected = await(ShareCommands.acquire("g", "kafka", 5, 1, 7));
+        send(ShareCommands.endSession("g", "kafka", 7, true));
+        var onDeadBroker = await(pipelined("moved", 1L << 40));
+        var oldest = await(pipelined("moved", 2));
+        var lostWithItsConnection = await(pipelined("moved", 3, 2L));
+        var repeated = await(pipelined("moved", 3, 2L));
+
+        produce(0, 10);
+        completeScans();
+
+        assertThat(List.of(left, disconnected, onDeadBroker, lostWithItsConnection))
+                .allMatch(request -> request.get().isEmpty());
+        assertThat(oldest.get()).containsExactly(0L);
+        assertThat(repeated.get()).containsExactly(1L);
+        assertThat(machine.load().leased()).isEqualTo(2);
+    }
+
+    private static ShareCommand.Builder pipelined(String member, long requestId, Long... inFlight) {
+        ShareCommand.Builder command = request(member, 1);
+        command.getAcquireBuilder().setRequestId(requestId).addAllRequestsInFlight(List.of(inFlight));
+        return command;
+    }
+
+    @Test
+    void settlementAcquiresTheNextMessageAfterTheWaitingRequests() {
+        produce(1, 3);
+        join(Map.of("ordering", "key", "retry.backoff.ms", "0"));
+        acquire("a", 1);
+        assertThat(settleAndAcquire("a", Action.ACKNOWLEDGE, 0)).containsExactly(1L);
+
+        var waiting = await(request("b", 1));
+        assertThat(settleAndAcquire("a", Action.RELEASE, 1)).isEmpty();
+        assertThat(waiting.get()).containsExactly(1L);
+    }
+
+    private List<Long> settleAndAcquire(String member, Action action, long offset) {
+        var command = ShareCommands.settle("g", member, ShareCommands.leaseAction(PARTITION, List.of(offset), action));
+        command.getSettleBuilder().setAcquire(request(member, 1).getAcquire());
+        return offsetsOf(send(command).getSettled().getAcquired());
+    }
+
+    @Test
+    void keyRunsShareWhatTheFirstMessagesOfAllKeysLeave() {
+        produce(1, 10);
+        produce(2, 10);
+        produce(3, 1);
+        join(Map.of("ordering", "key"));
+
+        assertThat(acquireRuns("a", 7)).containsExactly("0#1", "+1#1", "+2#1", "10#1", "+11#1", "+12#1", "20#1");
+        assertThat(acquireRuns("b", 7)).isEmpty();
+    }
+
+    @Test
+    void groupWithoutRetriesHasNoKeyRuns() {
+        produce(1, 10);
+        join(Map.of("ordering", "key", "max.retries", "0"));
+
+        assertThat(acquireRuns("a", 7)).containsExactly("0#1");
+    }
+
+    @Test
+    void requestsThatArriveOutOfOrderAllWait() {
+        join(Map.of());
+        var second = await(pipelined("a", 2, 1L));
+        var first = await(pipelined("a", 1));
+
+        produce(0, 2);
+        completeScans();
+
+        assertThat(List.of(second.get(), first.get())).containsExactly(List.of(0L), List.of(1L));
+    }
+
+    @Test
+    void keyRunKeepsTheLimitOfAFairnessKey() {
+        produce(1, 10);
+        join(Map.of("ordering", "key", "fairness.key", "key", "fairness.max.leases", "2"));
+
+        assertThat(acquireRuns("a", 7)).containsExactly("0#1", "+1#1");
+    }
+
+    @Test
+    void failureInAKeyRunReturnsTheRestWithoutUsingARetry() {
+        produce(1, 4);
+        join(Map.of("ordering", "key", "retry.backoff.ms", "0"));
+        acquireRuns("a", 10);
+        failOver();
+
+        assertThat(settle("a", Action.ACKNOWLEDGE, 1)).as("before offset 0").isFalse();
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
+        assertThat(settle("a", Action.RELEASE, 1)).isTrue();
+        assertThat(settle("a", Action.ACKNOWLEDGE, 2)).isFalse();
+
+        assertThat(acquireRuns("b", 10)).containsExactly("1#2");
+        settle("b", Action.ACKNOWLEDGE, 1);
+        assertThat(acquireRuns("b", 10)).containsExactly("2#1", "+3#1");
+    }
+
+    @Test
+    void expiryEndsTheRenewedLeasesOfItsKeyRunToo() {
+        produce(1, 2);
+        join(Map.of("ordering", "key", "retry.backoff.ms", "0"));
+        acquireRuns("a", 10);
+        advance(20_000);
+        settle("a", Action.RENEW, 1);
+        advance(10_000);
+
+        assertThat(settle("a", Action.ACKNOWLEDGE, 1)).isFalse();
+        assertThat(acquireRuns("b", 10)).containsExactly("0#2");
+        settle("b", Action.ACKNOWLEDGE, 0);
+        assertThat(acquireRuns("b", 10)).containsExactly("1#2");
+    }
+
+    @Test
+    void oneBusyConsumerIsDrainedForALastAttempt() {
+        produce(0, 100);
+        join(Map.of("max.retries", "1", "retry.backoff.ms", "0"));
+        acquire("a", 2);
+        acquire("b", 1);
+        settle("a", Action.RELEASE, 0);
+
+        assertThat(acquire("a", 1)).isEmpty();
+        assertThat(acquire("b", 1)).containsExactly(3L);
+        var waiting = await(request("a", 10));
+        settle("a", Action.ACKNOWLEDGE, 1);
+        assertThat(waiting.get()).containsExactly(0L);
+        failOver();
+        assertThat(acquire("a", 10)).isEmpty();
+        settle("a", Action.ACKNOWLEDGE, 0);
+        assertThat(acquire("a", 10)).hasSize(10);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void retryOfAMessageThatFailedAloneDrainsNoConsumer(boolean kafka) {
+        produce(0, 5);
+        join(Map.of("max.retries", "1", "retry.backoff.ms", "0"));
+        acquire("a", 3);
+        var command = ShareCommands.settle(
+                "g",
+                "a",
+                ShareCommands.leaseAction(PARTITION, List.of(1L), Action.RELEASE)
+                        .setFailedAlone(!kafka));
+        command.getSettleBuilder().addActions(ShareCommands.leaseAction(PARTITION, List.of(2L), Action.ACKNOWLEDGE));
+        send(command.setKafka(kafka));
+        failOver();
+
+        assertThat(acquire("a", 10)).containsExactly(1L, 3L, 4L);
+    }
+
+    /**
+     * The worker has asked four brokers. It takes two thirds of a lease for each job, and never gets the last response.
+     */
+    @Test
+    void leasesThatWaitInAKafkaConsumerStartWhenItGetsToThem() {
+        produce(0, 10);
+        join(Map.of());
+        acquire("a", 0);
+        IntStream.rangeClosed(1, 4).forEach(session -> send(ShareCommands.acquire("g", "a", 5, 1, session)));
+
+        for (long offset : List.of(2L, 0L, 1L, 4L)) {
+            send(ShareCommands.acquire("g", "a", 5, offset == 4 ? 1 : 0, 1));
+            advance(20_000);
+            var accept = ShareCommands.leaseAction(PARTITION, List.of(offset), Action.ACKNOWLEDGE);
+            assertThat(send(ShareCommands.settle("g", "a", accept).setKafka(true))
+                            .getSettled()
+                            .getNotLeased(0)
+                            .getOffsetsList())
+                    .isEmpty();
+        }
+
+        advance(10_000);
+        assertThat(progress().getSummary().getDelayed()).isOne();
+    }
+
+    @Test
+    void onlyAFailoverRestartsALeaseAndAChangeOfSettingsDoesNot() {
+        produce(0, 3);
+        join(Map.of());
+        acquire("a", 3);
+        advance(20_000);
+        failOver();
+        advance(20_000);
+        settle("a", Action.RENEW, 2);
+        send(ShareCommands.alter("g", Map.of("lease.ms", "60000")));
+
+        advance(9_999);
+        assertThat(progress().getSummary().getLeased()).isEqualTo(3);
+        advance(1);
+        assertThat(progress().getSummary().getLeased()).isOne();
+    }
+
+    @Test
+    void changeOfSettingsKeepsTheDeadlineOfALeasedRange() {
+        produce(0, 3);
+        join(Map.of());
+        acquire("a", 3);
+        advance(20_000);
+        send(ShareCommands.alter("g", Map.of("ordering", "key")));
+
+        advance(9_999);
+        assertThat(progress().getSummary().getLeased()).isEqualTo(3);
+        advance(1);
+        assertThat(progress().getSummary().getLeased()).isZero();
+    }
+
+    @Test
+    void settlingAPartOfARangeKeepsTheLeaseOfTheRest() {
+        produce(0, 10);
+        join(Map.of("retry.backoff.ms", "0"));
+        acquire("a", 6);
+        advance(20_000);
+        send(ShareCommands.settle(
+                "g", "a", ShareCommands.leaseAction(PARTITION, List.of(4L, 1L, 1L, 1L, 1L, 2L), Action.ACKNOWLEDGE)));
+        advance(10_000);
+
+        assertThat(acquire("b", 4)).containsExactly(0L, 3L, 5L, 6L);
+        var before = snapshotWithSingleMessages();
+        failOver();
+        assertThat(snapshotWithSingleMessages()).isEqualTo(before);
+    }
+
+    /** A replay can divide the same messages into other ranges. */
+    private List<Object> snapshotWithSingleMessages() {
+        List<Object> parts = new ArrayList<>();
+        for (var record : machine.snapshot("g")) {
+            parts.add(record.value().toBuilder().clearMessages().build());
+            RangeEncoding.forEach(record.value().getMessages(), parts::add);
+        }
+        return parts;
+    }
+
+    @Test
+    void consumerThatWaitsForAFullBatchIsRefusedForOnlyOneLease() {
+        produce(0, 10);
+        join(Map.of("max.retries", "1", "retry.backoff.ms", "0"));
+        acquire("a", 2);
+        settle("a", Action.RELEASE, 0);
+        for (int i = 0; i < 2; i++) {
+            assertThat(acquire("a", 10)).isEmpty();
+            settle("a", Action.RENEW, 1);
+            advance(15_001);
+        }
+
+        assertThat(acquire("a", 10)).containsExactly(0L);
+        assertThat(acquire("a", 10)).hasSize(8);
+    }
+
+    @Test
+    void hungConsumerWithCreditsGetsNoLastAttempt() {
+        produce(0, 2);
+        join(Map.of("max.retries", "1", "retry.backoff.ms", "0"));
+        acquire("hung", 2);
+        advance(30_000);
+
+        assertThat(acquire("hung", 2)).isEmpty();
+        assertThat(acquire("b", 2)).containsExactly(0L);
+    }
+
+    @Test
+    void retryDelayFollowsAClockThatIsSetBack() {
+        produce(0, 1);
+        join(Map.of());
+        advance(1_000_000_000);
+        join(Map.of());
+        acquire("a", 1);
+        settle("a", Action.RELEASE, 0);
+        now = 1;
+        failOver();
+
+        assertThat(acquire("a", 1)).isEmpty();
+        advance(1_000);
+        assertThat(acquire("a", 1)).containsExactly(0L);
+    }
+
+    @Test
+    void onlyTheHolderOfALiveLeaseCanAcknowledgeAndMayRepeatIt() {
+        produce(0, 2);
+        join(Map.of());
+        acquire("a", 2);
+        assertThat(settle("b", Action.ACKNOWLEDGE, 0)).isFalse();
+        advance(29_999);
+        assertThat(settle("a", Action.RENEW, 0)).isTrue();
+        advance(1);
+        assertThat(settle("a", Action.ACKNOWLEDGE, 1)).isFalse();
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
+        failOver();
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
+        assertThat(settle("b", Action.ACKNOWLEDGE, 0)).isFalse();
+    }
+
+    @Test
+    void leavingReturnsLeasesUncountedAndServesAWaitingConsumer() {
+        produce(0, 1);
+        join(Map.of("max.retries", "1"));
+        acquire("a", 1);
+        var waiting = await(request("b", 1));
+        assertThat(send(ShareCommands.delete("g"))).isEqualTo(rejected(new GroupError.GroupNotEmpty("g", 1)));
+        send(ShareCommands.leave("g", "a"));
+        assertThat(waiting.get()).containsExactly(0L);
+        settle("b", Action.RELEASE, 0);
+        assertThat(deadLetters).isEmpty();
+        send(ShareCommands.delete("g"));
+        failOver();
+        assertThat(machine.keyAfter("")).isEmpty();
+    }
+
+    @Test
+    void timeToLiveExpiresWaitingMessagesButNotLeasedOnes() {
+        produce(1, 3);
+        join(Map.of("ordering", "key", "ttl.ms", "500"));
+        acquire("a", 1);
+        advance(499);
+        assertThat(deadLetters).isEmpty();
+        advance(1);
+        assertThat(deadLetters).extracting(letter -> letter.location().offset()).containsExactly(1L, 2L);
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
+    }
+
+    @Test
+    void circuitBreakerKeepsAnOutageFromDrainingTheTopic() {
+        produce(0, 100);
+        join(Map.of("circuit.breaker.failure.percent", "90", "max.retries", "1", "last.retry.isolated", "false"));
+        acquire("a", 30).forEach(offset -> settle("a", Action.RELEASE, offset));
+        assertThat(acquire("a", 30)).isEmpty();
+        failOver();
+        for (int i = 0; i < 50; i++) {
+            advance(30_000);
+            List<Long> probe = acquire("a", 30);
+            assertThat(probe).hasSize(1);
+            settle("a", i < 49 ? Action.RELEASE : Action.ACKNOWLEDGE, probe.get(0));
+        }
+        assertThat(deadLetters).isEmpty();
+        advance(90_000);
+        assertThat(acquire("a", 100)).hasSize(99);
+    }
+
+    @Test
+    void messagesThatRetentionOvertakesAreCounted() {
+        produce(1, 5);
+        join(Map.of("ordering", "key"));
+        acquire("a", 1);
+        produce(1, 5);
+        logStart = 8;
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
+        assertThat(acquire("a", 1)).containsExactly(8L);
+        assertThat(progress().getSummary().getLost()).isEqualTo(7);
+    }
+
+    @Test
+    void redriveSkipsPurgedLettersHappensOnceAndWaitsForItsKey() {
+        produce(1, 3);
+        join(Map.of("ordering", "key"));
+        settle("a", Action.REJECT, acquire("a", 1).get(0));
+        send(ShareCommands.resolveDeadLetters("g", 5, DEAD_LETTER_TOPIC, 1, false));
+        settle("a", Action.REJECT, acquire("a", 1).get(0));
+        acquire("a", 1);
+        for (int i = 0; i < 2; i++) {
+            send(ShareCommands.resolveDeadLetters("g", 5, DEAD_LETTER_TOPIC, 2, true));
+            failOver();
+        }
+        assertThat(acquire("b", 5)).isEmpty();
+        settle("a", Action.ACKNOWLEDGE, 2);
+        assertThat(acquire("b", 5)).containsExactly(1L);
+        settle("b", Action.ACKNOWLEDGE, 1);
+        assertThat(progress().getSummary().getBacklog()).isZero();
+    }
+
+    @Test
+    void groupCanStartAtTheEndAndForgetsADeletedTopic() {
+        produce(0, 2);
+        join(Map.of("auto.offset.reset", "latest"));
+        assertThat(completions)
+                .extracting(StateChange.Completion::reply)
+                .containsExactly(reply().setJoined(
+                                ShareReply.Joined.newBuilder().setReady(true).setHeartbeatMillis(5_000))
+                        .build());
+        produce(0, 1);
+        assertThat(acquire("a", 5)).containsExactly(2L);
+        collect(machine.metadataChanged(
+                new ClusterMetadata(
+                        Optional.empty(), 0, OptionalInt.empty(), new TreeMap<>(), new TreeSet<>(), new TreeMap<>(), 9),
+                now));
+        join(Map.of());
+        failOver();
+        assertThat(describe("g").getPartitionsList()).isEmpty();
+        assertThat(machine.load().tracked()).isZero();
+    }
+
+    @Test
+    void unreadablePartitionDoesNotHoldUpTheOthers() {
+        produce(0, 2);
+        topic.add(ShareCommands.scannedMessage(new MessageLocation(new PartitionKey(5, 1), 2), 0, now, 1));
+        join(Map.of());
+        settle("a", Action.UNREADABLE, acquire("a", 1).get(0));
+        assertThat(acquire("a", 5)).containsExactly(2L);
+        assertThat(acquire("a", 5)).containsExactly(0L, 1L);
+    }
+
+    @Test
+    void invalidSettingsCreateNoGroup() {
+        for (var bad : List.of(
+                Map.of("lease", "1"), Map.of("lease.ms", "99"), Map.of("ttl.ms", "1h"), Map.of("ordering", ""))) {
+            assertThat(send(ShareCommands.alter("g", bad))).matches(ShareReply::hasRejected);
+        }
+        assertThat(log).isEmpty();
+    }
+
+    @Test
+    void damagedGroupRejectsRequestsUntilItIsDeleted() {
+        join(Map.of());
+        log.add(new KeyedRecord<>(
+                "g", StoredShareRecord.newBuilder().setDamaged(true).build()));
+        failOver();
+        assertThat(send(ShareCommands.describe("g"))).matches(ShareReply::hasRejected);
+        send(ShareCommands.delete("g"));
+        join(Map.of());
+        assertThat(progress()).isEqualTo(finishedAt(0, 0, 0));
+    }
+
+    @Test
+    void twoStreamsOfOneMemberDoNotEndEachOthersWaits() {
+        join(Map.of());
+        await(request("a", 1));
+        completions.clear();
+        var second = await(request("a", 1));
+        assertThat(completions).isEmpty();
+
+        produce(0, 1);
+        completeScans();
+        assertThat(second.get()).containsExactly(0L);
+    }
+
+    @Test
+    void kafkaGroupBoundsItsLeasesAndDiscardsAfterFiveDeliveries() {
+        send(ShareCommands.alter("g", Map.of("partition.max.leases", "1")).setKafka(true));
+        produce(0, 1);
+        joinWithKafka("g");
+        join(Map.of());
+        failOver();
+        produce(0, 2);
+        for (int i = 0; i < 5; i++) {
+            assertThat(acquire("a", 5)).containsExactly(1L);
+            assertThat(acquire("b", 5)).isEmpty();
+            settle("a", Action.RELEASE, 1);
+        }
+        assertThat(acquire("a", 5)).containsExactly(2L);
+        assertThat(deadLetters).isEmpty();
+    }
+
+    @Test
+    void disconnectedMemberKeepsItsLeasesIfKeysAreOrdered() {
+        produce(1, 1);
+        join(Map.of("ordering", "key"));
+        acquire("a", 1);
+        send(ShareCommands.endSession("g", "a", 0, true));
+        assertThat(progress().getSummary().getLeased()).isOne();
+        send(ShareCommands.endSession("g", "a", 0, false));
+        assertThat(acquire("b", 1)).containsExactly(0L);
+    }
+
+    @Test
+    void onlyTheConfigsOfDeletedGroupsExpireOrMakeWayForNewGroups() {
+        joinPool(1 << 20);
+        for (int i = 0; i < 40; i++) {
+            configureForKafka("k" + i);
+        }
+        assertThat(configureForKafka("new")).matches(ShareReply::hasRejected);
+        for (String group : List.of("k1", "k2", "k3")) {
+            now++;
+            joinWithKafka(group);
+            send(ShareCommands.leave(group, "a"));
+            send(ShareCommands.delete(group).setKafka(true));
+        }
+        configureForKafka("k1");
+        failOver();
+        joinPool(1 << 20);
+        configureForKafka("new");
+        assertThat(groupNames()).contains("k3", "new").doesNotContain("k2");
+        advance(ShareGroup.UNUSED_MILLIS_MAX);
+        assertThat(groupNames()).contains("k0", "k1", "new").doesNotContain("k3");
+    }
+
+    @Test
+    void refusedGroupEvictsNothing() {
+        caller = new Owner("User:bob", false);
+        configureForKafka("old");
+        joinWithKafka("old");
+        send(ShareCommands.leave("old", "a"));
+        send(ShareCommands.delete("old").setKafka(true));
+        joinPool(1 << 20).kind("share_group_bytes").add(caller.account(), 1 << 20);
+        assertThat(configureForKafka("new")).matches(ShareReply::hasRejected);
+        assertThat(groupNames()).containsExactly("old");
+    }
+
+    @Test
+    void firstUseDecidesTheDefaultsOfAGroupWithKafkaConfigs() {
+        List.of("g", "reset", "kafka").forEach(this::configureForKafka);
+        var starts = List.of(ShareCommands.startOffsets(ShareCommands.subscribedTopic("t", 5, 1), Map.of(0, 0L)));
+        join(Map.of());
+        send(ShareCommands.reset("reset", starts, List.of()).setNonce("n"));
+        send(ShareCommands.reset("kafka", starts, List.of()).setNonce("n").setKafka(true));
+        assertThat(List.of("g", "reset", "kafka"))
+                .map(name -> Set.copyOf(describe(name).getOverriddenList()))
+                .containsExactly(Set.of("lease.ms"), Set.of("lease.ms"), Set.of("lease.ms", "defaults"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void restoreReplacesAKafkaGroupThatHasNotFetched(boolean joined) {
+        configureForKafka("g");
+        if (joined) {
+            joinWithKafka("g");
+        }
+        produce(0, 3);
+        var failed = ShareCommands.scannedMessage(new MessageLocation(PARTITION, 0), 0, now, 1).toBuilder()
+                .setDelivery(StoredDelivery.newBuilder()
+                        .setStatus(Status.FAILED)
+                        .setCount(1)
+                        .setReason("bad"));
+
+        restore(2, List.of(failed.build()));
+        assertThat(deadLetters).hasSize(1);
+        assertThat(acquire("a", 9)).containsExactly(2L);
+    }
+
+    @Test
+    void sessionReleasesOnlyItsOwnLeasesAfterAFailover() {
+        produce(0, 2);
+        join(Map.of());
+        acquire("a", 1);
+        send(ShareCommands.acquire("g", "a", 5, 1, 7));
+        settle("a", Action.RENEW, 1);
+        failOver();
+        send(ShareCommands.endSession("g", "a", 7, false));
+        assertThat(acquire("b", 9)).containsExactly(1L);
+    }
+
+    @Test
+    void resetAfterAFailoverWaitsOnlyIfTheGroupHadMembers() {
+        join(Map.of());
+        failOver();
+        failOver();
+        ShareReply early = reset(1, Map.of(0, 0L));
+        assertThat(early).matches(ShareReply::hasRejected);
+        assertThat(CommonMessages.decode(early.getRejected())).isInstanceOf(RequestError.CoordinatorUnavailable.class);
+        advance(15_000);
+        failOver();
+        assertThat(reset(1, Map.of(0, 0L))).matches(ShareReply::hasWasReset);
+    }
+
+    @Test
+    void deletionAfterAFailoverWaitsForTheMembers() {
+        join(Map.of());
+        failOver();
+        assertThat(send(ShareCommands.delete("g"))).matches(ShareReply::hasRejected);
+        advance(15_000);
+        assertThat(send(ShareCommands.delete("g"))).matches(ShareReply::hasDone);
+    }
+
+    @Test
+    void resetWaitsForLeasesAndDiscardsCountsReceiptsAndScans() {
+        produce(0, 2);
+        join(Map.of("max.retries", "1"));
+        acquire("a", 2);
+        failOver();
+        advance(15_000);
+        assertThat(reset(1, Map.of(0, 0L))).matches(ShareReply::hasRejected);
+        settle("a", Action.ACKNOWLEDGE, 0);
+        settle("a", Action.RELEASE, 1);
+        assertThat(acquire("a", 1)).isEmpty();
+        produce(0, 1); // The waiting scan finds it after the reset.
+
+        reset(1, Map.of(0, 0L));
+        failOver();
+
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isFalse();
+        assertThat(acquire("a", 9)).containsExactly(0L, 1L, 2L);
+        settle("a", Action.RELEASE, 1);
+        assertThat(deadLetters).isEmpty();
+    }
+
+    @Test
+    void resetKeepsAWriteOfDeadLettersAndDoesNotReuseItsNumber() {
+        stallFirstDeadLetter(1, ShareResult.FailureScope.TARGET);
+        send(ShareCommands.leave("g", "a"));
+        send(ShareCommands.reset("g", List.of(), List.of(5L)).setKafka(true));
+        var intent = stalled.get(0).write();
+        stalled.clear();
+        failOver();
+        assertThat(stalled.get(0).write()).isEqualTo(intent);
+
+        reset(1, Map.of(0, 0L));
+        send(new ShareResult.DeadLettersWritten("g", stalled.get(0).id(), Set.of()));
+        assertThat(acquire("a", 1)).containsExactly(0L);
+        settle("a", Action.REJECT, 0);
+        assertThat(stalled.get(1).write().number()).isGreaterThan(intent.number());
+    }
+
+    @Test
+    void partitionThatAKafkaResetOmitsStartsAtTheEnd() {
+        reset(2, Map.of(1, 0L));
+        produce(0, 3);
+        failOver();
+        join(Map.of());
+        assertThat(progress().getSummary().getStartOffset()).isEqualTo(3);
+    }
+
+    @Test
+    void singleRedrivesAreBoundedAndARedriveOfAllSkipsThem() {
+        int limit = ShareLimits.SINGLE_REDRIVES_MAX;
+        produce(0, limit + 1);
+        join(Map.of());
+        for (int i = 0; i <= limit; i++) {
+            settle("a", Action.REJECT, acquire("a", 1).get(0));
+        }
+        for (long i = 1; i <= limit; i++) {
+            assertThat(List.of(redrive(i), redrive(i))).containsExactly(true, false);
+            assertThat(acquire("a", 9)).containsExactly(i);
+            settle("a", Action.ACKNOWLEDGE, i);
+        }
+        assertThat(redrive(0)).isFalse();
+        failOver();
+
+        send(ShareCommands.resolveDeadLetters("g", 5, DEAD_LETTER_TOPIC, limit + 1, true));
+
+        assertThat(acquire("a", 9)).containsExactly(0L);
+        assertThat(List.of(redrive(0), redrive(1), redrive(limit + 1))).containsExactly(false, false, true);
+    }
+
+    @Test
+    void commandsAndActionsOfALaterVersionAreRejected() {
+        produce(0, 1);
+        join(Map.of());
+        acquire("a", 1);
+        var action =
+                ShareCommands.leaseAction(PARTITION, List.of(0L), Action.REJECT).setActionValue(99);
+
+        assertThat(send(command("new").setNonce("n"))).isEqualTo(ShareMessages.UNKNOWN);
+        assertThat(send(ShareCommands.settle("g", "a", action))).isEqualTo(ShareMessages.UNKNOWN);
+        assertThat(groupNames()).containsExactly("g");
+        assertThat(progress().getSummary().getLeased()).isOne();
+    }
+
+    @Test
+    void redrivenMessageKeepsItsPayloadLocationBetweenOtherLeases() {
+        produce(0, 2);
+        join(Map.of());
+        settle("a", Action.REJECT, acquire("a", 1).get(0));
+        redrive(0);
+        produce(0, 2);
+        progress();
+
+        var acquired = send(ShareCommands.acquire("g", "a", 5, 9, 0)).getAcquired();
+
+        assertThat(acquired.getRunsCount()).isEqualTo(3);
+        assertThat(Lease.listOf(acquired))
+                .map(Lease::location)
+                .containsExactly(
+                        new MessageLocation(PARTITION, 1),
+                        new MessageLocation(PARTITION, 0, DEAD_LETTER_TOPIC, 0),
+                        new MessageLocation(PARTITION, 2),
+                        new MessageLocation(PARTITION, 3));
+    }
+
+    @Test
+    void overtakingAKeyOrAcknowledgingWithoutALeaseViolatesAnInvariant() {
+        produce(1, 2);
+        join(Map.of("ordering", "key"));
+        acquire("a", 1);
+        var state = new ShareGroupState("g", new ShareContext(ShareLimits.DEFAULT));
+        log.forEach(record -> state.apply(record.value()));
+        var blocked = List.of(state.ranges.last());
+
+        assertThatThrownBy(() -> state.transition(blocked, message -> message.next(Status.LEASED)))
+                .isInstanceOf(InvariantViolation.class)
+                .hasMessageContaining("'g'");
+        assertThatThrownBy(() -> state.finish(blocked, ShareEffect.Outcome.ACKNOWLEDGED))
+                .isInstanceOf(InvariantViolation.class);
+    }
+
+    @Test
+    void storedBytesDoNotChange() {
+        produce(1, 1);
+        join(Map.of());
+        log.clear();
+
+        settle("a", Action.ACKNOWLEDGE, acquire("a", 1).get(0));
+
+        assertThat(log)
+                .map(record -> HexFormat.of().formatHex(record.value().toByteArray()))
+                .containsExactly(
+                        "1a1512130a110801100539010000000000000040014801", // the message
+                        "120408051802", // the cursor
+                        "22130a0101120b080110011a016120b0ea011a0101", // LEASED
+                        "220a0a0101120208051a0101", // FINISHED
+                        "2a150a0161120b41434b4e4f574c4544474518052a0100"); // the receipt
+    }
+
+    @Test
+    void recordsWithoutRangesAreReplayed() throws IOException {
+        produce(1, 1);
+        join(Map.of());
+        List<String> recordsOfLevel3 = List.of(
+                "1a130a110801100539010000000000000040014801", // the message
+                "120408051802", // the cursor
+                "22100a0101120b080110011a016120b0ea01"); // LEASED
+        for (String hex : recordsOfLevel3) {
+            log.add(new KeyedRecord<>(
+                    "g", StoredShareRecord.parseFrom(HexFormat.of().parseHex(hex))));
+        }
+        failOver();
+
+        assertThat(acquire("b", 1)).isEmpty();
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
+    }
+
+    @Test
+    void invalidStoredSettingsFailInTheCodec() {
+        var codec = new ShareCoordinator(ShareLimits.DEFAULT, 1, () -> 0, (outcome, count) -> {}).records();
+        var record = StoredShareRecord.newBuilder();
+        record.getGroupBuilder().putOverrides("lease.ms", "never");
+
+        assertThatThrownBy(() -> codec.decode("g", codec.encode(new KeyedRecord<>("g", record.build()))))
+                .isInstanceOf(ApiException.class);
+        assertThat(codec.damaged("g").value().hasDamaged()).isTrue();
+    }
+
+    private boolean redrive(long offset) {
+        var letter = ShareCommands.scannedMessage(
+                new MessageLocation(PARTITION, offset, DEAD_LETTER_TOPIC, offset), 0, now, 1);
+        return send(command("g").setRedriveOne(letter)).hasDone();
+    }
+
+    private ShareReply reset(int partitions, Map<Integer, Long> offsets) {
+        var start = ShareCommands.startOffsets(ShareCommands.subscribedTopic("t", 5, partitions), offsets);
+        return send(ShareCommands.reset("g", List.of(start), List.of())
+                .setNonce("n")
+                .setKafka(true));
+    }
+
+    private ShareReply configureForKafka(String group) {
+        return send(ShareCommands.alter(group, Map.of("lease.ms", "100")).setKafka(true));
+    }
+
+    @Test
+    void existingGroupDeliversAndSettlesWhileThePoolIsFull() {
+        MemoryPool pool = joinPool(1 << 20);
+        join(Map.of());
+        send(ShareCommands.leave("g", "a"));
+        pool.kind("other").add(MemoryPool.EXEMPT, pool.limit());
+        long before = pool.used();
+        produce(0, 500);
+
+        assertThat(send(ShareCommands.alter("new", Map.of()))).matches(ShareReply::hasRejected);
+        // The topic has got further partitions, for which there is no memory.
+        var topics = List.of(ShareCommands.subscribedTopic("t", 5, 100));
+        assertThat(send(ShareCommands.heartbeat("g", "a", topics, RunAs.NONE))).matches(ShareReply::hasJoined);
+        int settled = 0;
+        for (List<Long> leased = acquire("a", 500); !leased.isEmpty(); leased = acquire("a", 500)) {
+            assertThat(pool.used() - before).isLessThan(GroupMemory.GROUP_BYTES / 2);
+            leased.forEach(offset ->
+                    assertThat(settle("a", Action.ACKNOWLEDGE, offset)).isTrue());
+            settled += leased.size();
+        }
+        assertThat(settled).isEqualTo(500);
+    }
+
+    @Test
+    void groupsThatUseTheirGuaranteedMemoryStayWithinTheShare() {
+        MemoryPool pool = joinPool(1 << 20);
+        caller = new Owner("User:eve", false);
+        var topics = List.of(ShareCommands.subscribedTopic("t", 5, 1));
+        IntStream.range(0, 40).forEach(i -> send(ShareCommands.heartbeat("g" + i, "a", topics, RunAs.NONE)));
+        produce(0, 500);
+
+        for (String group : groupNames()) {
+            for (int i = 0; i < 20; i++) {
+                send(ShareCommands.heartbeat(group, "m" + i, topics, RunAs.NONE));
+                send(ShareCommands.acquire(group, "m" + i, 5, 1, 0));
+            }
+        }
+
+        assertThat(pool.free()).isGreaterThan(pool.limit() / 20);
+        caller = new Owner("User:bob", false);
+        assertThat(send(ShareCommands.alter("other", Map.of()))).matches(ShareReply::hasDescribed);
+    }
+
+    @Test
+    void readAheadLeavesHalfOfThePoolFree() {
+        MemoryPool pool = joinPool(1 << 20);
+        join(Map.of("ordering", "key"));
+        for (int key = 1; key <= 20_000; key++) {
+            produce(key, 1);
+        }
+        acquire("a", 1);
+        assertThat(pool.used()).isBetween(GroupMemory.GROUP_BYTES + 200 * GroupMemory.MESSAGE_BYTES, pool.limit() / 2);
+    }
+
+    @Test
+    void membersWaitsAndSettingsStayWithinTheOwnersShareAndAreReleased() {
+        MemoryPool pool = joinPool(1 << 20);
+        Owner eve = new Owner("User:eve", false);
+        caller = eve;
+        join(Map.of());
+        var topics = Collections.nCopies(1_000, ShareCommands.subscribedTopic("t", 5, 1));
+        for (int i = 0; i < 100; i++) {
+            send(ShareCommands.heartbeat("g", "m" + i, topics, RunAs.NONE));
+            var wait = ShareCommands.acquire("g", "m" + i, 5, 1, 0);
+            for (long topicId = 100; topicId < 300; topicId++) {
+                wait.getAcquireBuilder().addTopicIds(topicId);
+            }
+            send(wait);
+        }
+        assertThat(pool.heldBy(eve.account())).isBetween(pool.limit() / 4 * 3, pool.limit() / 10 * 9);
+        assertThat(describe("g").getMembersCount()).isLessThan(30);
+        pool.kind("share_group_bytes").add(eve.account(), pool.free() - 2 * GroupMemory.GROUP_BYTES);
+        long full = pool.heldBy(eve.account());
+        assertThat(send(ShareCommands.alter("g", Map.of("filter", "true" + " && true".repeat(200)))))
+                .matches(ShareReply::hasRejected);
+
+        caller = new Owner("User:bob", false);
+        assertThat(send(ShareCommands.alter("other", Map.of()))).matches(ShareReply::hasDescribed);
+        assertThat(send(ShareCommands.delete("other"))).matches(ShareReply::hasDone);
+        assertThat(pool.heldBy(caller.account())).isZero();
+        advance(3_600_000);
+        assertThat(pool.heldBy(eve.account())).isLessThan(full - pool.limit() / 4);
+    }
+
+    @Test
+    void receiptsAreChargedAndShrinkWithTheFreeMemory() {
+        MemoryPool pool = joinPool(64 << 20);
+        join(Map.of());
+        long idle = pool.used();
+        produce(0, 500);
+        acquire("a", 500).forEach(offset -> settle("a", Action.ACKNOWLEDGE, offset));
+        assertThat(pool.used() - idle).isGreaterThan(50_000);
+
+        pool.kind("other").add(MemoryPool.EXEMPT, pool.limit());
+        advance(10_000);
+        assertThat(pool.used() - pool.limit() - idle).isLessThan(4_000);
+        assertThat(settle("a", Action.ACKNOWLEDGE, 499)).isTrue();
+    }
+
+    @Test
+    void coordinatorWithLessMemoryLoadsOnlyTheLatestReceipts() {
+        join(Map.of());
+        produce(0, 500);
+        acquire("a", 500).forEach(offset -> settle("a", Action.ACKNOWLEDGE, offset));
+        machine = new ShareStateMachine(ShareLimits.of(200_000, 1 << 20), 1);
+        log.forEach(machine::replay);
+        machine.start(now, now);
+
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isFalse();
+        assertThat(settle("a", Action.ACKNOWLEDGE, 499)).isTrue();
+    }
+
+    @Test
+    void longReasonIsCutOnlyWhileThePoolIsFull() {
+        MemoryPool pool = joinPool(1 << 20);
+        join(Map.of());
+        produce(0, 2);
+        for (long offset : acquire("a", 2)) {
+            var reject = ShareCommands.leaseAction(PARTITION, List.of(offset), Action.REJECT);
+            send(ShareCommands.settle("g", "a", reject.setReason("x".repeat(256))));
+            pool.kind("other").add(MemoryPool.EXEMPT, pool.limit());
+        }
+        assertThat(deadLetters).extracting(letter -> letter.reason().length()).containsExactly(256, 32);
+    }
+
+    @Test
+    void importThatDoesNotFitCreatesNoGroup() {
+        joinPool(1 << 20);
+        produce(0, 5_000);
+        restore(5_000, topic);
+        assertThat(groupNames()).isEmpty();
+    }
+
+    /** Makes the coordinator take its heap from a pool of this size. */
+    private MemoryPool joinPool(long bytes) {
+        MemoryPool pool = new MemoryPool("pool", bytes);
+        machine.capacities().forEach(capacity -> capacity.join(pool));
+        return pool;
+    }
+
+    private void joinWithKafka(String group) {
+        var topics = List.of(ShareCommands.subscribedTopic("t", 5, 1));
+        send(ShareCommands.heartbeat(group, "a", topics, RunAs.NONE).setKafka(true));
+    }
+
+    private List<String> groupNames() {
+        ShareReply reply = send(command("").setListGroups(ShareCommand.ListGroups.getDefaultInstance()));
+        return reply.getListed().getGroupsList().stream()
+                .map(ShareGroupSummary::getGroup)
+                .toList();
+    }
+
+    private void produce(long key, int count) {
+        for (int i = 0; i < count; i++) {
+            topic.add(ShareCommands.scannedMessage(new MessageLocation(PARTITION, topic.size()), key, now, 1));
+        }
+    }
+
+    private void join(Map<String, String> settings) {
+        send(ShareCommands.alter("g", settings));
+        send(ShareCommands.heartbeat("g", "a", List.of(ShareCommands.subscribedTopic("t", 5, 1)), RunAs.NONE));
+    }
+
+    /** Sends a second request if the first only starts the scans. */
+    private List<Long> acquire(String member, int count) {
+        List<Lease> leases = List.of();
+        for (int i = 0; i < 2 && leases.isEmpty(); i++) {
+            ShareReply reply = send(ShareCommands.acquire("g", member, 5, count, 0));
+            assertThat(reply).matches(ShareReply::hasAcquired);
+            leases = Lease.listOf(reply.getAcquired());
+        }
+        return leases.stream().map(lease -> lease.location().offset()).toList();
+    }
+
+    private boolean settle(String member, Action action, long offset) {
+        var command = ShareCommands.settle("g", member, ShareCommands.leaseAction(PARTITION, List.of(offset), action));
+        return send(command).getSettled().getNotLeased(0).getOffsetsCount() == 0;
+    }
+
+    private ShareReply.PartitionProgress progress() {
+        return describe("g").getPartitionsList().get(0);
+    }
+
+    private void advance(long millis) {
+        now += millis;
+        if (machine.nextDeadlineMillis().orElseThrow() <= now) {
+            collect(machine.expire(now));
+        }
+    }
+
+    private void failOver() {
+        effects.clear();
+        machine = new ShareStateMachine(ShareLimits.DEFAULT, 1);
+        log.forEach(machine::replay);
+        machine.start(now, now);
+        collect(machine.metadataChanged(ClusterMetadata.EMPTY, now));
+    }
+
+    private void restore(long position, List<StoredShareMessage> messages) {
+        var state = SharePortableState.newBuilder()
+                .addCursors(StoredCursor.newBuilder().setTopicId(5).setPosition(position))
+                .addAllMessages(messages);
+        send(command("g").setNonce("n").setImportState(state));
+    }
+
+    private ShareReply.Described describe(String group) {
+        ShareReply reply = send(ShareCommands.describe(group));
+        assertThat(reply).matches(ShareReply::hasDescribed);
+        return reply.getDescribed();
+    }
+
+    private static ShareReply.PartitionProgress finishedAt(long offset, long deadLettered, long lost) {
+        return ShareReply.PartitionProgress.newBuilder()
+                .setPartition(CommonMessages.encode(PARTITION))
+                .setScannedOffset(offset)
+                .setSummary(ShareGroupPartition.newBuilder()
+                        .setStartOffset(offset)
+                        .setDeadLettered(deadLettered)
+                        .setLost(lost))
+                .build();
+    }
+
+    private void send(ShareResult result) {
+        collect(machine.effectEnded(result, now));
+    }
+
+    private ShareReply send(ShareCommand.Builder command) {
+        Decision<KeyedRecord<StoredShareRecord>, ShareReply> decision = machine.handle(command.build(), caller, now);
+        decision.deferral().ifPresent(deferral -> machine.waitEnded(deferral.waitKey())); // the request does not wait
+        collect(decision.change());
+        return decision.reply();
+    }
+
+    /** Sends a request that finds no messages, and returns a view of the offsets that it has got since then. */
+    private Supplier<List<Long>> await(ShareCommand.Builder acquire) {
+        var decision = machine.handle(acquire.build(), caller, now);
+        Object waitKey = decision.deferral().orElseThrow().waitKey();
+        collect(decision.change());
+        return () -> completions.stream()
+                .filter(completion -> completion.waitKey().equals(waitKey))
+                .flatMap(completion -> offsetsOf(completion.reply().getAcquired()).stream())
+                .toList();
+    }
+
+    private static List<Long> offsetsOf(ShareReply.Acquired acquired) {
+        return Lease.listOf(acquired).stream()
+                .map(lease -> lease.location().offset())
+                .toList();
+    }
+
+    private static ShareCommand.Builder request(String member, int count) {
+        return ShareCommands.acquire("g", member, 5, count, 0);
+    }
+
+    /** Returns "OFFSET#COUNT" for each lease of a consumer that accepts key runs. A follower starts with "+". */
+    private List<String> acquireRuns(String member, int count) {
+        ShareCommand.Builder command = request(member, count);
+        command.getAcquireBuilder().setAcceptsKeyRuns(true);
+        send(request(member, 0)); // starts the scans
+        return Lease.listOf(send(command).getAcquired()).stream()
+                .sorted(Comparator.comparingLong(lease -> lease.location().offset()))
+                .map(lease -> {
+                    long offset = lease.location().offset();
+                    boolean follows = lease.keyRunOffset() != Lease.NO_KEY_RUN && lease.keyRunOffset() < offset;
+                    return (follows ? "+" : "") + offset + "#" + lease.deliveryCount();
+                })
+                .toList();
+    }
+
+    /** Completes the scans that wait at the end of the log. */
+    private void completeScans() {
+        collect(StateChange.none());
+    }
+
+    private void collect(StateChange<KeyedRecord<StoredShareRecord>, ShareReply> change) {
+        log.addAll(change.records());
+        completions.addAll(change.completions());
+        effects.addAll(change.effects());
+        List<Effect> pending = List.copyOf(effects);
+        effects.clear();
+        for (Effect effect : pending) {
+            if (effect instanceof ShareEffect.WriteDeadLetters write
+                    && write.messages().get(0).location().offset() == unwritable) {
+                stalled.add(write);
+            } else if (effect instanceof ShareEffect.WriteDeadLetters write) {
+                deadLetters.addAll(write.messages());
+                send(new ShareResult.DeadLettersWritten("g", write.id(), Set.of()));
+            } else if (effect instanceof ShareEffect.Scan scan) {
+                scan(scan);
+            }
+        }
+    }
+
+    private void scan(ShareEffect.Scan scan) {
+        List<StoredShareMessage> source = scan.redrivenTopicId() == 0
+                ? topic
+                : IntStream.range(0, deadLetters.size())
+                        .mapToObj(i -> new MessageLocation(
+                                PARTITION, deadLetters.get(i).location().offset(), DEAD_LETTER_TOPIC, i))
+                        .map(location -> ShareCommands.scannedMessage(location, 1, now, 1))
+                        .toList();
+        int from = scan.offset() == ShareEffect.LATEST ? source.size() : (int) Math.max(logStart, scan.offset());
+        int to = scan.offset() < 0 ? from : Math.min(source.size(), from + scan.recordsMax());
+        if (to == scan.offset()) {
+            effects.add(scan);
+        } else {
+            var failed = failures.stream().filter(it -> it.offset() >= from).toList();
+            send(new ShareResult.Scanned("g", scan.id(), source.subList(from, to), to, logStart, failed));
+        }
+    }
+}
