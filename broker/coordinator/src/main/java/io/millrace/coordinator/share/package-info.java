@@ -32,8 +32,8 @@
  *       settles it. If the job fails for good, {@code DeadLetterPlanner} has {@code DeadLetterWriter} write it.
  * </ol>
  *
- * <p>A <em>tracked</em> message is in memory with its size, key and delivery state. A message in a <em>lane</em> is only
- * an offset, which takes about a byte. A <em>flow</em> is a priority level and a fairness key.
+ * <p>A <em>tracked</em> message is in memory with its size, key and delivery state. A message in a <em>lane</em> is
+ * only an offset, which takes about a byte. A <em>flow</em> is a priority level and a fairness key.
  */
 @NullMarked
 package io.millrace.coordinator.share;

@@ -313,9 +313,9 @@ public final class MemoryBudget {
     }
 
     /**
-     * Returns how many tracked messages are ahead of a lane whose demand is {@link Demand#UP_TO_TARGET}. For the lane of
-     * a flow, it counts the flow's deliverable messages in the partition. For the lane of a record key, it counts all
-     * tracked messages of the key. For a kind that is not in use, it counts all deliverable messages in the partition.
+     * Returns how many tracked messages are ahead of a lane whose demand is {@link Demand#UP_TO_TARGET}. For the lane
+     * of a flow, it counts the flow's deliverable messages in the partition. For the lane of a record key, it counts
+     * all tracked messages of the key. For a kind that is not in use, it counts the partition's deliverable messages.
      */
     private int trackedAhead(PartitionKey partition, Lane.Id id) {
         FlowIndex flows = state.index().flows;
