@@ -205,13 +205,13 @@ abstract class Dimension implements AutoCloseable {
     /** Transactional ids that are used once, as Flink creates one for each checkpoint. */
     static final class TransactionalIds extends Dimension {
         private final Topic topic;
-        private final KafkaProducer<String, String> idleProducer;
+        private final KafkaProducer<String, String> firstProducer;
 
         TransactionalIds(Server server) throws Exception {
             super(server, 1, 5_000);
             topic = server.createTopic("transactions", 1);
-            idleProducer = new KafkaProducer<>(server.clientSettings("transactional.id", "idle"));
-            idleProducer.initTransactions();
+            firstProducer = new KafkaProducer<>(server.clientSettings("transactional.id", "first"));
+            firstProducer.initTransactions();
             assertFirstApplicationWorks();
         }
 
@@ -226,6 +226,7 @@ abstract class Dimension implements AutoCloseable {
                     4 * WORKERS,
                     count,
                     (connection, item) -> connection.callWithRetries(initProducer(idOf(first + item))));
+            assertFirstApplicationWorks(); // At the limit, the ids that have been idle for longest are evicted.
             // This fails if one of the oldest ids has been evicted.
             server.admin()
                     .describeTransactions(IntStream.range(0, 100)
@@ -237,14 +238,14 @@ abstract class Dimension implements AutoCloseable {
 
         @Override
         void assertFirstApplicationWorks() {
-            idleProducer.beginTransaction();
-            var unused = idleProducer.send(new ProducerRecord<>(topic.name(), "value"));
-            idleProducer.commitTransaction();
+            firstProducer.beginTransaction();
+            var unused = firstProducer.send(new ProducerRecord<>(topic.name(), "value"));
+            firstProducer.commitTransaction();
         }
 
         @Override
         public void close() {
-            idleProducer.close(Duration.ZERO);
+            firstProducer.close(Duration.ZERO);
         }
     }
 
