@@ -95,11 +95,12 @@ final class AdmissionQueue {
     }
 
     /** Moves as many requested starts into the queue as may be in progress. */
-    void fill(int slots, long nowMillis) {
+    void fill(int slots, boolean onlyForClients, long nowMillis) {
         int inProgress =
                 lanes.stream().mapToInt(lane -> lane.inProgress().size()).sum();
         for (; inProgress < Math.max(1, slots / 2); inProgress++) {
             Lane lane = lanes.stream()
+                    .filter(it -> !onlyForClients || it.reason() == StartReason.CLIENT)
                     .filter(it -> !it.requested().isEmpty() && it.inProgress().size() < it.reason().concurrentMax)
                     .findFirst()
                     .orElse(null);

@@ -18,12 +18,6 @@ import java.util.stream.IntStream;
 
 /** The translation of metadata changes into the events of this broker's replicas. Not thread-safe. */
 final class AssignmentTracker {
-    /** An update of more topics than this is part of a large request. */
-    private static final int BURST_TOPICS = 8;
-
-    /** The new replicas of such a request open later, so that they do not take the CPU from the rest of it. */
-    private static final long BURST_DELAY_MILLIS = 2_000;
-
     /**
      * The consequences of one update.
      *
@@ -102,9 +96,7 @@ final class AssignmentTracker {
             sameTopicIn(previous, topic).ifPresent(before -> count(before, -1));
             count(topic, 1);
         });
-        long delayMillis = changed.size() > BURST_TOPICS && previous.appliedIndex() > 0 ? BURST_DELAY_MILLIS : 0;
-        changed.forEach(
-                topic -> assignReplicas(sameTopicIn(previous, topic), topic, hasNewDefaults, delayMillis, changes));
+        changed.forEach(topic -> assignReplicas(sameTopicIn(previous, topic), topic, hasNewDefaults, changes));
         return changes;
     }
 
@@ -119,11 +111,7 @@ final class AssignmentTracker {
     }
 
     private void assignReplicas(
-            Optional<TopicMetadata> before,
-            TopicMetadata topic,
-            boolean hasNewDefaults,
-            long delayMillis,
-            Changes changes) {
+            Optional<TopicMetadata> before, TopicMetadata topic, boolean hasNewDefaults, Changes changes) {
         List<ReplicaId> replicas = localReplicas(topic);
         boolean isTiered = TieringRules.isTiered(topic);
         long cleanupSettings = replicas.isEmpty() || isTiered
@@ -149,8 +137,7 @@ final class AssignmentTracker {
             Optional<ReplicaSummary> summary = known == null && !topic.hasInternalName()
                     ? stored.take(id, () -> summaryWithoutFiles(id, topic, assignment))
                     : Optional.empty();
-            changes.assigned()
-                    .add(new LifecycleEvent.Assigned(id, assignment, summary, delayMillis, isAltered || isReassigned));
+            changes.assigned().add(new LifecycleEvent.Assigned(id, assignment, summary, isAltered || isReassigned));
         }
     }
 

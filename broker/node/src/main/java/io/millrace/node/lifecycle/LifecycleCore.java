@@ -33,6 +33,10 @@ final class LifecycleCore {
 
     private final LifecycleContext context;
     private final Map<ReplicaId, ReplicaLifecycle> replicas;
+    private final CreationBurst burst = new CreationBurst();
+
+    /** False until the first metadata, whose topics are not new. */
+    private boolean hasAssignments;
 
     /** @param inFlight the pool for the requests that wait for their replicas */
     LifecycleCore(BrokerConditions conditions, MemoryPool inFlight, Probes probes) {
@@ -61,7 +65,11 @@ final class LifecycleCore {
         boolean waitsForEviction = context.slots.isShort(context.conditions.slots(), context.queue.size());
         return Math.min(
                 context.timers.nextDeadlineMillis(),
-                waitsForEviction ? context.nowMillis + LifecycleContext.POLL_MILLIS : Long.MAX_VALUE);
+                waitsForEviction || isInBurst() ? context.nowMillis + LifecycleContext.POLL_MILLIS : Long.MAX_VALUE);
+    }
+
+    private boolean isInBurst() {
+        return context.nowMillis < burst.endMillis();
     }
 
     int takenSlots() {
@@ -76,8 +84,7 @@ final class LifecycleCore {
         } else if (event instanceof LifecycleEvent.ReportsReceived received) {
             context.exchange.onReports(received.broker(), received.batch());
         } else if (event instanceof LifecycleEvent.AssignmentsChanged changed) {
-            changed.removed().forEach(id -> findOrAdd(id).onRemoved());
-            changed.assigned().forEach(assigned -> findOrAdd(assigned.id()).onAssigned(assigned));
+            onAssignmentsChanged(changed);
         } else if (event instanceof LifecycleEvent.BrokerConnected connected) {
             context.exchange.onConnected(connected.broker());
         } else if (event instanceof LifecycleEvent.BrokerLost lost) {
@@ -95,6 +102,21 @@ final class LifecycleCore {
         } else {
             throw new IllegalStateException("Unhandled event: " + event);
         }
+    }
+
+    private void onAssignmentsChanged(LifecycleEvent.AssignmentsChanged changed) {
+        long newTopics = changed.assigned().stream()
+                .map(LifecycleEvent.Assigned::id)
+                .filter(id -> !replicas.containsKey(id))
+                .mapToLong(ReplicaId::topicId)
+                .distinct()
+                .count();
+        if (hasAssignments && newTopics > 0) {
+            burst.onTopicsCreated(newTopics, context.nowMillis);
+        }
+        hasAssignments = true;
+        changed.removed().forEach(id -> findOrAdd(id).onRemoved());
+        changed.assigned().forEach(assigned -> findOrAdd(assigned.id()).onAssigned(assigned));
     }
 
     private ReplicaLifecycle findOrAdd(ReplicaId id) {
@@ -118,7 +140,7 @@ final class LifecycleCore {
         }
         int limit = context.conditions.slots();
         AdmissionQueue queue = context.queue;
-        queue.fill(limit, context.nowMillis);
+        queue.fill(limit, /* onlyForClients= */ isInBurst(), context.nowMillis);
         while (queue.size() > 0 && context.slots.taken() < limit) {
             Objects.requireNonNull(replicas.get(queue.next())).start();
         }

@@ -33,15 +33,9 @@ sealed interface LifecycleEvent {
      * A replica that is new on this broker, or whose topic has changed.
      *
      * @param stored the summary with which a new replica begins, if it need not open its log
-     * @param delayMillis how long a new replica waits before it opens without being needed
      * @param reconfigure whether a running replica must read its settings again
      */
-    record Assigned(
-            ReplicaId id,
-            Assignment assignment,
-            Optional<ReplicaSummary> stored,
-            long delayMillis,
-            boolean reconfigure) {}
+    record Assigned(ReplicaId id, Assignment assignment, Optional<ReplicaSummary> stored, boolean reconfigure) {}
 
     // The other brokers. One that restarts is first lost, and then connected.
 

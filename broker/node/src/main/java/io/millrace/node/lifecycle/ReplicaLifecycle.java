@@ -108,7 +108,7 @@ final class ReplicaLifecycle {
         group.setBrokers(assignment.brokers());
         context.exchange.report(id, group.brokers());
         if (state instanceof Absent) {
-            retryAtMillis = context.nowMillis + event.delayMillis();
+            retryAtMillis = context.nowMillis;
             generation = assignment.recovery().generation();
             transitionTo(event.stored()
                     .filter(assignment::isCurrent)

@@ -31,6 +31,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -253,7 +254,7 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
         AdmissionQueue queue = new AdmissionQueue(id -> id.equals(C) ? "User:quiet" : "User:hostile");
         List.of(A, B, C).forEach(id -> queue.request(id, StartReason.CLIENT));
 
-        queue.fill(100, 0);
+        queue.fill(100, /* onlyForClients= */ false, 0);
 
         assertThat(List.of(queue.next(), queue.next(), queue.next())).containsExactly(A, C, B);
     }
@@ -452,6 +453,35 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
         assertThat(states.get(A)).isInstanceOf(LifecycleState.Running.class);
     }
 
+    @Test
+    void replicasOfABurstOpenAfterItsLastTopicUnlessAClientNeedsThem() {
+        createTopics(100, CreationBurst.TOPICS_MIN + 1);
+        pass(CreationBurst.QUIET_MILLIS - 1);
+        createTopics(200, 1);
+        pass(CreationBurst.QUIET_MILLIS - 1);
+        assertThat(started()).isEmpty();
+        assertThat(core.deadlineMillis()).isLessThanOrEqualTo(nowMillis + LifecycleContext.POLL_MILLIS);
+
+        send(A, write(1));
+        assertThat(started()).containsExactly(A);
+        step(new LifecycleEvent.Started(A));
+        reportFromBoth(A, MemberReport.ACTIVE);
+        elect(A);
+
+        pass(LifecycleContext.POLL_MILLIS);
+        assertThat(started()).extracting(ReplicaId::topicId).contains(200L);
+    }
+
+    private void createTopics(long firstId, int count) {
+        var assignment = new Assignment(
+                Assignment.Kind.ORDINARY, BROKERS, true, 0, Optional.empty(), PartitionRecovery.NONE, "");
+        var assigned = LongStream.range(firstId, firstId + count)
+                .mapToObj(id -> new LifecycleEvent.Assigned(
+                        new ReplicaId("new-" + id, id, 0, 1), assignment, Optional.empty(), false))
+                .toList();
+        step(new LifecycleEvent.AssignmentsChanged(List.of(), assigned));
+    }
+
     /** Adds a replica whose leader is idle, but still runs. */
     private ReplicaId passiveFollowerOfBroker2() {
         ReplicaId id = new ReplicaId("t", 7, 3, 1);
@@ -461,7 +491,7 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
         var assignment = new Assignment(
                 Assignment.Kind.ORDINARY, BROKERS, false, 0, Optional.empty(), PartitionRecovery.NONE, "");
         step(new LifecycleEvent.AssignmentsChanged(
-                List.of(), List.of(new LifecycleEvent.Assigned(id, assignment, Optional.of(summary), 0, false))));
+                List.of(), List.of(new LifecycleEvent.Assigned(id, assignment, Optional.of(summary), false))));
         report(2, id, new MemberReport(MemberReport.Kind.IDLE_LEADER, LOG.last()), 0);
         return id;
     }
@@ -504,7 +534,6 @@ class LifecycleCoreTest implements LifecycleCore.Probes {
                 new Assignment(
                         kind, BROKERS, true, 0, reassignment, PartitionRecovery.NONE, owners.getOrDefault(id, "")),
                 Optional.of(SUMMARY),
-                0,
                 false);
         step(new LifecycleEvent.AssignmentsChanged(List.of(), List.of(assigned)));
     }

@@ -111,8 +111,7 @@ final class SimulatedNode implements SimulatedBrokers.BrokerProcess, LifecycleCo
                 Optional<ReplicaSummary> stored = assigned.add(topic) ? attach(topic) : Optional.empty();
                 stopped.remove(topic);
                 Optional.of(topic).filter(it -> it.recovery.stopped()).ifPresent(stopped::add);
-                current.add(new LifecycleEvent.Assigned(
-                        id, topic.assignmentOn(broker), stored, cluster.delayMicros(1_000) / 1_000, false));
+                current.add(new LifecycleEvent.Assigned(id, topic.assignmentOn(broker), stored, false));
             }
         }
         if (isAlive()) { // The power may have failed while the replica table was read.
