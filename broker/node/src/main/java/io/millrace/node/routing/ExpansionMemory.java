@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
  * them. Their size is known only then, and a producer with acks=0 would not repeat a refused write.
  *
  * <p>A write that finds no memory therefore drops the enlarged records, and waits for its turn. One write at a time has
- * the turn. It may exceed the limits, and then keeps the turn until it has ended. Thread-safe.
+ * the turn. If the pool's overdraft is used up, it continues regardless, and keeps the turn until it has ended.
+ * Otherwise, it passes the turn on as soon as its records are counted. Thread-safe.
  */
 public final class ExpansionMemory {
     private final InFlightKind requests;
@@ -38,7 +39,7 @@ public final class ExpansionMemory {
             this.account = account;
         }
 
-        /** Counts the bytes if there is memory for them, and returns whether it did. */
+        /** Counts the bytes unless the overdraft is already used up, and returns whether it did. */
         public boolean tryAdd(long bytes) {
             if (bytes <= 0) {
                 return true;
@@ -54,7 +55,7 @@ public final class ExpansionMemory {
             return lastTurn.getAndSet(turn);
         }
 
-        /** Counts the bytes of the write that has the turn. If they fit, the next write need not wait for its end. */
+        /** Counts the bytes of the write that has the turn. If {@link #tryAdd} would fail, it keeps the turn. */
         public void addInTurn(long bytes) {
             if (tryAdd(bytes)) {
                 passTurn();

@@ -34,6 +34,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -126,6 +127,10 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
                 : context.caller();
     }
 
+    private boolean isKafka() {
+        return request.protocol == WriteRequest.Protocol.KAFKA;
+    }
+
     /** The copier has no quota, because it writes the records of all tenants. */
     private boolean isCopier() {
         return caller().roleVersion() != 0;
@@ -172,7 +177,12 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
 
     @Override
     public CompletableFuture<ValidatedProduce> validate() {
-        validation = validateRecords()
+        if (isKafka() && request.work.get() >= REQUEST_WORK_MAX) {
+            throw new RequestError.Overloaded(
+                            "the request has too many bytes to compress, decompress or validate", REQUEST_WORK_MAX)
+                    .asException();
+        }
+        validation = validateRecords(request.work)
                 .thenCompose(valid -> expansion.tryAdd(unpaidBytes(valid))
                         ? CompletableFuture.completedFuture(valid)
                         : validateInTurn());
@@ -186,7 +196,7 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
                 .thenComposeAsync(
                         turn -> {
                             checkAfterWait();
-                            return validateRecords();
+                            return validateRecords(new AtomicLong()); // The first validation has counted it.
                         },
                         Tenant.current().on(services.executor()))
                 .thenApply(valid -> {
@@ -202,27 +212,17 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
         return produce != null && context.isPrepaid() ? produce.sizeBytes() - records.getSerializedSize() * 5L / 4 : 0;
     }
 
-    private CompletableFuture<ValidatedProduce> validateRecords() {
-        boolean isKafka = request.protocol == WriteRequest.Protocol.KAFKA;
-        if (isKafka && request.work.get() >= REQUEST_WORK_MAX) {
-            throw new RequestError.Overloaded(
-                            "the request has too many bytes to compress, decompress or validate", REQUEST_WORK_MAX)
-                    .asException();
-        }
+    /** @param work receives the bytes that codecs and schemas have processed */
+    private CompletableFuture<ValidatedProduce> validateRecords(AtomicLong work) {
         boolean trustedImport =
                 records.getPreserveOffsets() && services.access().isSuperUser(context.caller());
         return services.schemas().run(context.owner(), () -> ThrottledWrite.heapBytes(records), rules -> {
             var options = new ProduceValidator.Options(
-                    isKafka,
-                    transaction.isPresent(),
-                    trustedImport,
-                    caller().roleVersion(),
-                    request.work::addAndGet,
-                    rules);
+                    isKafka(), transaction.isPresent(), trustedImport, caller().roleVersion(), work::addAndGet, rules);
             try {
                 return services.validator().validate(records, options);
             } finally {
-                request.work.addAndGet(rules.work());
+                work.addAndGet(rules.work());
             }
         });
     }
@@ -268,9 +268,8 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
     private CompletionStage<PartitionReply> route(ValidatedProduce valid, PartitionRequest.Produce produce) {
         PartitionTarget target = valid.target();
         long deadlineMillis = request.deadlineMillis;
-        OptionalInt requiredLeader = request.protocol == WriteRequest.Protocol.KAFKA
-                ? OptionalInt.of(services.leaders().broker())
-                : OptionalInt.empty();
+        OptionalInt requiredLeader =
+                isKafka() ? OptionalInt.of(services.leaders().broker()) : OptionalInt.empty();
         if (transaction.isEmpty()) {
             return context.send(target, produce, deadlineMillis, requiredLeader);
         }

@@ -5,7 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/** A bounded cache of an object that a stopped replica leaves for its next run in this process. Thread-safe. */
+/** A bounded cache of state from stopped replicas, for reuse when they start again in this process. Thread-safe. */
 public final class StoppedReplicaCache<T> {
     private final int entriesMax;
     private final Supplier<T> factory;
@@ -17,7 +17,7 @@ public final class StoppedReplicaCache<T> {
         this.factory = factory;
     }
 
-    /** Removes and returns the object of the replica's last run, or creates a new one. */
+    /** Removes and returns the replica's object, or creates a new one. */
     public synchronized T take(ReplicaId replica) {
         T kept = entries.remove(replica);
         return kept == null ? factory.get() : kept;
