@@ -32,9 +32,9 @@ status=0
 compare() {
   echo "== $1: $3"
   MILLRACE_SKIP_BUILD=1 BENCH_OUT="$out/$1" bin/bench --baseline "$baseline" --systems "$2" --scenarios "$3" \
-    --seconds 4 --warm-up 1 --first-warm-up 20 --megabytes 300 "${@:4}" || status=1
+    --runs 2 --seconds 4 --warm-up 1 --first-warm-up 8 --megabytes 200 "${@:4}" || status=1
 }
-compare java-client millrace,millrace-baseline latency,queue-1000,1KiB-12p,read-12p,queues "$@"
-compare kafka-client millrace-kafka,millrace-baseline-kafka queue-200,keyed-100p,queues,transactions "$@"
+compare java-client millrace,millrace-baseline 1KiB-12p,read-12p,queues,latency,queue-100 "$@"
+compare kafka-client millrace-kafka,millrace-baseline-kafka keyed-100p,queues,transactions,queue-200 "$@"
 compare secure millrace-secure,millrace-baseline-secure 1KiB-12p "$@"
 exit "$status"

@@ -4,6 +4,7 @@ import io.millrace.benchmarks.machine.DeviceUsage;
 import io.millrace.benchmarks.machine.ProcessUsage;
 import io.millrace.cli.load.LoadGenerator;
 import io.millrace.cli.load.Payloads;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.EnumMap;
 import java.util.List;
@@ -68,14 +69,19 @@ public final class Driver {
     /** Waits for background work, such as elections and deletions, so that the next measurement does not pay for it. */
     public static void awaitIdle(String label, List<Long> serverPids) throws Exception {
         for (int waitedMillis = 0; waitedMillis < IDLE_WAIT_MILLIS_MAX; waitedMillis += IDLE_SAMPLE_MILLIS) {
-            double cpuSeconds = ProcessUsage.of(serverPids).cpuSeconds();
+            double cpuSeconds = workSeconds(serverPids);
             Thread.sleep(IDLE_SAMPLE_MILLIS);
             DeviceUsage.sync();
-            if (ProcessUsage.of(serverPids).cpuSeconds() - cpuSeconds < IDLE_CORES * IDLE_SAMPLE_MILLIS / 1e3) {
+            if (workSeconds(serverPids) - cpuSeconds < IDLE_CORES * IDLE_SAMPLE_MILLIS / 1e3) {
                 return;
             }
         }
         BenchMain.log("%s: the servers are still busy after %d ms", label, IDLE_WAIT_MILLIS_MAX);
+    }
+
+    /** Leaves out the JIT compilers, which are busy for minutes in new servers. The warm-up waits for those. */
+    private static double workSeconds(List<Long> pids) throws IOException {
+        return ProcessUsage.of(pids).cpuSeconds() - ProcessUsage.compilerSeconds(pids);
     }
 
     private TaskResult measure(Task task) throws Exception {

@@ -56,7 +56,9 @@ final class NatsBatchSender implements LoadClient.Sender {
     @Override
     public void send(long number, LoadGenerator.Acknowledgement acknowledgement) {
         String subject = subjects.get((int) (number / MESSAGES_PER_TURN % subjects.size()));
-        openBatches.computeIfAbsent(subject, Batch::new).add(values.get((int) (number % values.size())), acknowledgement);
+        openBatches
+                .computeIfAbsent(subject, Batch::new)
+                .add(values.get((int) (number % values.size())), acknowledgement);
     }
 
     @Override
@@ -111,7 +113,8 @@ final class NatsBatchSender implements LoadClient.Sender {
             try {
                 JsonNode response = JSON.readTree(message.getData());
                 if (response.path("type").asText().equals("ack")) {
-                    inFlightMax = ACKNOWLEDGEMENTS_IN_FLIGHT * response.path("msgs").asInt();
+                    inFlightMax =
+                            ACKNOWLEDGEMENTS_IN_FLIGHT * response.path("msgs").asInt();
                     acknowledgeUpTo(response.path("seq").asLong());
                 } else if (response.has("count") && !response.has("error")) {
                     acknowledgeUpTo(response.path("count").asLong());

@@ -32,7 +32,8 @@ final class BarChart {
     /** Adds a panel without the omitted systems. The texts must be valid XML. */
     void add(String title, String unit, Results results, Figure figure, List<String> omitted) {
         Map<Series, Spread> bars = new LinkedHashMap<>();
-        Series.ALL.forEach(series -> results.spread(figure, series.system()).ifPresent(spread -> bars.put(series, spread)));
+        Series.ALL.forEach(
+                series -> results.spread(figure, series.system()).ifPresent(spread -> bars.put(series, spread)));
         bars.keySet().removeIf(series -> omitted.contains(series.system()));
         double scale = BAR_WIDTH_MAX / bars.values().stream().map(Spread::max).reduce(1e-9, Math::max);
         int column = panels++ % COLUMNS;

@@ -58,7 +58,8 @@ final class LoadChart {
         chart.addLegend(results);
         for (int row = 0; row < CONSUMERS.size(); row++) {
             for (int column = 0; column < PANELS.size(); column++) {
-                chart.append("<g transform=\"translate(%d %d)\">%n", 52 + column * PANEL_WIDTH, 90 + row * PANEL_HEIGHT);
+                chart.append(
+                        "<g transform=\"translate(%d %d)\">%n", 52 + column * PANEL_WIDTH, 90 + row * PANEL_HEIGHT);
                 chart.addPanel(results, CONSUMERS.get(row), PANELS.get(column));
                 chart.append("</g>%n");
             }
@@ -124,7 +125,9 @@ final class LoadChart {
         for (int exponent = loads.lowExponent; exponent <= loads.highExponent; exponent++) {
             double x = xOf(loads, Math.pow(10, exponent));
             append("<path d=\"M%.1f 0v%d\" stroke=\"#d1d9e0\"/>", x, PLOT_HEIGHT);
-            append("<text x=\"%.1f\" y=\"%d\" text-anchor=\"middle\">%s</text>%n", x, PLOT_HEIGHT + 15, label(exponent));
+            append(
+                    "<text x=\"%.1f\" y=\"%d\" text-anchor=\"middle\">%s</text>%n",
+                    x, PLOT_HEIGHT + 15, label(exponent));
         }
         for (int exponent = values.lowExponent; exponent <= values.highExponent; exponent++) {
             double y = yOf(values, Math.pow(10, exponent));

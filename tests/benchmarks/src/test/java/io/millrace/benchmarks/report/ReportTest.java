@@ -84,7 +84,8 @@ class ReportTest {
                 .toList();
 
         assertThat(LoadChart.svg(new Results(samples)))
-                .containsSubsequence("consumer: p50", "not measured", "queue: p50", ">1k<", "0.0,160.0 85.0,80.0 170.0,0.0")
+                .containsSubsequence(
+                        "consumer: p50", "not measured", "queue: p50", ">1k<", "0.0,160.0 85.0,80.0 170.0,0.0")
                 .doesNotContain("NATS");
     }
 
