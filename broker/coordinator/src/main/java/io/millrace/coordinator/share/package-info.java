@@ -22,14 +22,15 @@
  * </pre>
  *
  * <ol>
- *   <li>{@code group}: a consumer asks for messages. {@code ShareStateMachine} passes the command to its
+ *   <li>{@code group}: a consumer asks for messages. On its broker, {@code ReceiveStage} starts an {@code Acquisition},
+ *       which sends a command, and later reads the job's payload. {@code ShareStateMachine} passes the command to its
  *       {@code ShareGroup}, which calls the other packages.
  *   <li>{@code scan}: {@code ScanPlanner} starts a scan, and {@code ShareScanner} reads the job from the log. The scan
  *       and its result are values of {@code protocol}. {@code MessageIntake} tracks the job, or puts it into a
  *       {@code lane} until {@code LanePlanner} reads it again.
  *   <li>{@code state}: the tracked job is in a {@code MessageRange} of the replicated {@code ShareGroupState}.
- *   <li>{@code lease}: {@code FairScheduler} chooses the job, and {@code LeaseManager} leases it to the consumer and
- *       settles it. If the job fails for good, {@code DeadLetterPlanner} has {@code DeadLetterWriter} write it.
+ *   <li>{@code lease}: {@code FairScheduler} chooses the job, and {@code LeaseManager} leases it to one of the
+ *       {@code WaitingRequests}, and settles it later. If the job fails for good, {@code DeadLetterPlanner} has {@code DeadLetterWriter} write it.
  * </ol>
  *
  * <p>A <em>tracked</em> message is in memory with its size, key and delivery state. A message in a <em>lane</em> is

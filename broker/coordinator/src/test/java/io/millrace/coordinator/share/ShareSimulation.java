@@ -60,7 +60,7 @@ final class ShareSimulation {
         WRITES_DEAD_LETTERS_BEFORE_COMMIT,
         FORGETS_EFFECTS_IN_FAILOVER,
         DOES_NOT_STORE_LEASES,
-        DOES_NOT_STORE_FOLLOWERS,
+        DOES_NOT_STORE_SUCCESSORS,
         DOES_NOT_STORE_RESETS,
         DOES_NOT_STORE_ACKNOWLEDGEMENTS,
         DOES_NOT_STORE_WRITE_NUMBERS,
@@ -136,7 +136,7 @@ final class ShareSimulation {
     int acknowledged;
     int deadLetters;
     int resets;
-    int acknowledgedFollowers;
+    int acknowledgedSuccessors;
     private int polls;
     final Set<StoredLaneChunk.Kind> laneKinds = new HashSet<>();
 
@@ -195,8 +195,8 @@ final class ShareSimulation {
     private boolean isOmitted(StoredShareRecord record) {
         Status status = record.getTransition().getDelivery().getStatus();
         return (bug == Bug.DOES_NOT_STORE_LEASES && status == Status.LEASED)
-                || (bug == Bug.DOES_NOT_STORE_FOLLOWERS
-                        && record.getTransition().getDelivery().getIsFollower())
+                || (bug == Bug.DOES_NOT_STORE_SUCCESSORS
+                        && record.getTransition().getDelivery().getIsSuccessor())
                 || (bug == Bug.DOES_NOT_STORE_ACKNOWLEDGEMENTS && status == Status.FINISHED)
                 || (bug == Bug.DOES_NOT_STORE_LANE_APPENDS && record.getLanes().getAppendsCount() > 0)
                 || (bug == Bug.DOES_NOT_STORE_LANE_TRIMS && record.getLanes().getTrimsCount() > 0)
@@ -405,7 +405,7 @@ final class ShareSimulation {
         List<List<Lease>> runs = new ArrayList<>();
         for (Lease lease : Lease.listOf(acquired)) {
             onDelivery(lease, requestedMillis);
-            if (!isFollower(lease)) {
+            if (!isSuccessor(lease)) {
                 runs.add(new ArrayList<>());
             }
             Iterables.getLast(runs).add(lease);
@@ -413,7 +413,7 @@ final class ShareSimulation {
         runs.forEach(run -> handle(member, run));
     }
 
-    private static boolean isFollower(Lease lease) {
+    private static boolean isSuccessor(Lease lease) {
         return lease.keyRunOffset() != Lease.NO_KEY_RUN
                 && lease.keyRunOffset() != lease.location().offset();
     }
@@ -437,7 +437,7 @@ final class ShareSimulation {
             message.latestCount = count;
             message.heldUntilMillis = requestedMillis + LEASE_MILLIS;
         }
-        if (!isFollower(lease)) {
+        if (!isSuccessor(lease)) {
             predecessorsOf(message).forEach(this::close);
         }
     }
@@ -461,7 +461,7 @@ final class ShareSimulation {
         });
     }
 
-    /** Forgets the delivery of a follower, which the coordinator may take back without counting it. */
+    /** Forgets the delivery of a successor, which the coordinator may take back without counting it. */
     private void drop(Lease lease) {
         History message = historyOf(lease.location());
         message.deliveryCounts.remove(lease.deliveryCount());
@@ -498,7 +498,7 @@ final class ShareSimulation {
                 check(count == message.latestCount, message, "was acknowledged with an expired lease");
                 message.acknowledged = true;
                 acknowledged++;
-                acknowledgedFollowers += isFollower(lease) ? 1 : 0;
+                acknowledgedSuccessors += isSuccessor(lease) ? 1 : 0;
                 close(message);
                 predecessorsOf(message).forEach(this::close);
             }

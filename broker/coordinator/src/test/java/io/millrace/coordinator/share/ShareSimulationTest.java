@@ -23,7 +23,7 @@ class ShareSimulationTest {
     @Test
     @Tag("seeds")
     void everyMessageIsAcknowledgedOrDeadLetteredOnceAndInKeyOrder() {
-        int followers = 0;
+        int successors = 0;
         for (int seed : SEEDS) {
             ShareSimulation simulation = new ShareSimulation(seed, Scenario.PLAIN, ShareSimulation.Bug.NONE);
             try {
@@ -36,10 +36,10 @@ class ShareSimulationTest {
                             simulation.acknowledged / 50, simulation.deadLetters / 5, simulation.coordinator.failovers))
                     .as("seed %d has enough events", seed)
                     .allMatch(count -> count > 0);
-            followers += simulation.acknowledgedFollowers;
+            successors += simulation.acknowledgedSuccessors;
         }
         if (Scale.CURRENT.hasManySeeds()) {
-            assertThat(followers).isGreaterThan(SEEDS.size());
+            assertThat(successors).isGreaterThan(SEEDS.size());
         }
     }
 

@@ -237,22 +237,22 @@ final class FairScheduler {
         }
         index.setHasJustIsolated(index.hasJustIsolated() && batch.isEmpty());
         if (batch.acceptsKeyRuns()) {
-            addFollowers(batch);
+            addSuccessors(batch);
         }
         // take() has counted these messages as leased, to enforce fairness.max.leases within the batch. Undo that,
         // because the caller's transition to LEASED counts them again.
         batch.chosen.forEach(message -> index.countLease(message, -1));
         batch.duplicates.forEach(message -> index.countLease(message, -1));
-        batch.keyRuns.forEach(run -> run.subList(1, run.size()).forEach(message -> index.countLease(message, -1)));
     }
 
     /**
      * Fills the rest of a batch with later messages of its keys, one for each key in turn. All deliverable messages
      * have come first, because those can be handled in parallel.
      */
-    private void addFollowers(LeaseBatch batch) {
+    private void addSuccessors(LeaseBatch batch) {
         record OpenRun(List<MessageRange> messages, Iterator<MessageRange> later) {}
 
+        batch.startSuccessors();
         Queue<OpenRun> open = new ArrayDeque<>();
         for (MessageRange first : batch.isFull() ? List.<MessageRange>of() : batch.chosen) {
             if (KeyRuns.mayStartWith(first)) {
@@ -265,9 +265,7 @@ final class FairScheduler {
             if (next != null
                     && KeyRuns.mayFollow(run.messages().get(run.messages().size() - 1), next)
                     && readable.test(next)
-                    && index.freeLeases(FlowIndex.readAheadOf(next).flow) > 0
-                    && batch.addFollower(run.messages(), next)) {
-                index.countLease(next, 1);
+                    && batch.addSuccessor(run.messages(), next)) {
                 charge(FlowIndex.readAheadOf(next), 1);
                 open.add(run);
             }

@@ -14,9 +14,9 @@ import java.util.Set;
 /**
  * The rules for <i>key runs</i> (docs/design/queues.md#key-runs). With key order, a key would otherwise advance by one
  * message for each round trip and commit. A run is the oldest unfinished messages of a key, leased together to a
- * consumer that handles them one after another. All of them but the first are <i>followers</i>.
+ * consumer that handles them one after another. All of them but the first are <i>successors</i>.
  *
- * <p>Invariant: <b>a follower is leased only while all earlier messages of its key are leased to the same member, or
+ * <p>Invariant: <b>a successor is leased only while all earlier messages of its key are leased to the same member, or
  * are finished.</b> A message that waits for a retry is therefore never overtaken.
  *
  * <p>A run has only first attempts. If its consumer crashes, all of its messages use up one retry, and their further
@@ -43,9 +43,9 @@ final class KeyRuns {
                 && message.stored.getDeadLetterTopicId() == 0;
     }
 
-    /** Returns the other followers whose leases must end, if the given leases end without finishing their messages. */
-    static List<MessageRange> followersOf(Collection<MessageRange> ended, MessageIndex index) {
-        List<MessageRange> followers = new ArrayList<>();
+    /** Returns the other successors whose leases must end, if the given leases end without finishing their messages. */
+    static List<MessageRange> successorsOf(Collection<MessageRange> ended, MessageIndex index) {
+        List<MessageRange> successors = new ArrayList<>();
         Set<MessageRange> known = new HashSet<>(ended);
         for (Iterator<MessageRange> leased : leasesOfKeys(ended, index)) {
             boolean hasEnded = false;
@@ -53,16 +53,16 @@ final class KeyRuns {
                 MessageRange message = leased.next();
                 if (known.contains(message)) {
                     hasEnded = true;
-                } else if (hasEnded && message.delivery().getIsFollower()) {
-                    followers.add(message);
+                } else if (hasEnded && message.delivery().getIsSuccessor()) {
+                    successors.add(message);
                 }
             }
         }
-        return followers;
+        return successors;
     }
 
     /**
-     * Returns the followers among these leases that must not be acknowledged, because an earlier message of their run
+     * Returns the successors among these leases that must not be acknowledged, because an earlier message of their run
      * would stay unfinished. That message could be delivered again, after them.
      */
     static Set<MessageRange> outOfOrder(Set<MessageRange> acknowledged, MessageIndex index) {
@@ -73,7 +73,7 @@ final class KeyRuns {
                 MessageRange message = leased.next();
                 if (!acknowledged.contains(message)) {
                     hasGap = true;
-                } else if (hasGap && message.delivery().getIsFollower()) {
+                } else if (hasGap && message.delivery().getIsSuccessor()) {
                     refused.add(message);
                 }
             }

@@ -24,10 +24,10 @@ final class LeaseBatch {
      */
     private static final int RETRY_BATCH_MAX = 20;
 
-    /** The messages without the followers of key runs. */
+    /** The messages without the successors of key runs. */
     final List<MessageRange> chosen = new ArrayList<>();
 
-    /** Each run has a chosen message and at least one follower. See {@link KeyRuns}. */
+    /** Each run has a chosen message and at least one successor. See {@link KeyRuns}. */
     final List<List<MessageRange>> keyRuns = new ArrayList<>();
     /**
      * The messages that cannot be leased yet, because their offset is already leased. A redriven dead letter has the
@@ -53,6 +53,7 @@ final class LeaseBatch {
     private @Nullable StoredShareMessage last;
     private int size;
     private int countMax;
+    private int keysMax = Integer.MAX_VALUE;
     private long bytes;
     private boolean isClosed;
 
@@ -78,7 +79,7 @@ final class LeaseBatch {
      * the batch, so the room can fall by more than the number of added messages.
      */
     int room() {
-        return Math.min(countMax, request.getMessagesMax()) - size;
+        return Math.min(countMax, Math.min(keysMax, request.getMessagesMax())) - size;
     }
 
     /** Returns how many more messages of a partition the caller may add. */
@@ -113,14 +114,27 @@ final class LeaseBatch {
         return added;
     }
 
+    /** Limits the number of messages until {@link #startSuccessors}. */
+    void limitKeys(int count) {
+        keysMax = count;
+    }
+
+    /** Lets the successors of key runs use the rest of the request's limit. */
+    void startSuccessors() {
+        keysMax = Integer.MAX_VALUE;
+    }
+
     /**
      * Returns whether the batch may have key runs. Without retries, one crash would turn a whole run into dead letters.
-     * A settlement could not distinguish a follower from a redriven message with the same offset.
+     * A successor waits at its consumer, where it would outlive a time to live, or take a lease of its fairness key from
+     * other record keys. A settlement could not distinguish it from a redriven message with the same offset.
      */
     boolean acceptsKeyRuns() {
         return request.getAcceptsKeyRuns()
                 && state.settings().keyOrdered()
                 && state.settings().retriesMax() > 0
+                && state.settings().ttlMillis() == 0
+                && state.settings().keyLeasesMax() == 0
                 && !isProbe
                 && state.index().redrivenCount() == 0;
     }
@@ -133,13 +147,13 @@ final class LeaseBatch {
         return later;
     }
 
-    /** Adds a follower to the run that starts with a chosen message, and returns false if it does not fit. */
-    boolean addFollower(List<MessageRange> run, MessageRange follower) {
-        if (add(follower, 1) == null) {
+    /** Adds a successor to the run that starts with a chosen message, and returns false if it does not fit. */
+    boolean addSuccessor(List<MessageRange> run, MessageRange successor) {
+        if (add(successor, 1) == null) {
             return false;
         }
         chosen.remove(chosen.size() - 1);
-        run.add(follower);
+        run.add(successor);
         if (run.size() == 2) {
             keyRuns.add(run);
         }

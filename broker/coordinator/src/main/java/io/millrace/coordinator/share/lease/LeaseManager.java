@@ -139,14 +139,15 @@ public final class LeaseManager {
      */
     public void serveWaiters() {
         serveAgainMillis = Long.MAX_VALUE;
+        if (!mayLease()) {
+            return;
+        }
         Map<Selection, Boolean> hasMessagesBySelection = new HashMap<>();
         List<WaitingRequests.Waiter> served = new ArrayList<>();
         int leasesBefore = state.index().leaseCount();
-        for (WaitingRequests.Waiter waiter : waiters.all()) {
-            FlowIndex flows = state.index().flows;
-            if (flows.deliverableCount() + flows.isolatedCount() == 0 || allowance() <= 0) {
-                break;
-            } else if (state.index().leaseCount() - leasesBefore >= LeaseRequest.MESSAGES_MAX) {
+        for (var turns = waiters.inTurn(); turns.hasNext() && mayLease(); ) {
+            WaitingRequests.Waiter waiter = turns.next();
+            if (state.index().leaseCount() - leasesBefore >= LeaseRequest.MESSAGES_MAX) {
                 serveAgainMillis = context.nowMillis();
                 break;
             } else if (hasMessagesFor(waiter.request(), hasMessagesBySelection)) {
@@ -159,6 +160,11 @@ public final class LeaseManager {
             }
         }
         served.forEach(waiter -> waiters.remove(waiter.id()));
+    }
+
+    private boolean mayLease() {
+        FlowIndex flows = state.index().flows;
+        return flows.deliverableCount() + flows.isolatedCount() > 0 && allowance() > 0;
     }
 
     /** Forgets a request that the runtime has responded to, because its wait has timed out. */
@@ -186,7 +192,7 @@ public final class LeaseManager {
 
         LastAttempts.Turn turn = isolatedTurn(request.selection());
         lastAttempts.onRequest(memberId, turn);
-        LeaseBatch batch = choose(request.command(), request.selection(), lastAttempts.offer(memberId, turn));
+        LeaseBatch batch = choose(request, lastAttempts.offer(memberId, turn));
         if (!batch.chosen.isEmpty()) {
             redirectsUntilMillis = Long.MAX_VALUE;
             if (breaker.isOpen()) {
@@ -203,7 +209,7 @@ public final class LeaseManager {
                 .setLeaseMillis(state.settings().leaseMillis()));
         long count = MessageRange.countMessages(batch.chosen);
         for (List<MessageRange> run : batch.keyRuns) {
-            state.leaseFollowers(run);
+            state.leaseSuccessors(run);
             count += run.size() - 1;
         }
         state.count(Outcome.DELIVERED, count);
@@ -268,9 +274,15 @@ public final class LeaseManager {
                 && message.stored.getDeadLetterTopicId() == 0;
     }
 
-    private LeaseBatch choose(Acquire request, Selection selection, LastAttempts.Offer offer) {
-        LeaseBatch batch =
-                new LeaseBatch(state, request, Math.min(allowance(), LeaseRequest.MESSAGES_MAX), context.nowMillis());
+    private LeaseBatch choose(LeaseRequest request, LastAttempts.Offer offer) {
+        Selection selection = request.selection();
+        LeaseBatch batch = new LeaseBatch(
+                state, request.command(), Math.min(allowance(), LeaseRequest.MESSAGES_MAX), context.nowMillis());
+        if (batch.acceptsKeyRuns()) {
+            // A key stays with its consumer for a whole run, so the other waiting consumers must get keys too.
+            int members = waiters.memberCountWith(request.memberId());
+            batch.limitKeys(Math.max(1, (state.index().flows.deliverableCount() + members - 1) / members));
+        }
         Predicate<PartitionKey> takes = partition -> selection.includes(partition) && batch.freeLeases(partition) > 0;
         FairScheduler scheduler = scheduler(selection, takes, readFailures::isReadable);
         switch (offer) {
@@ -511,9 +523,9 @@ public final class LeaseManager {
             }
         }
         if (action.getAction() == Action.ACKNOWLEDGE && state.settings().keyOrdered()) {
-            for (MessageRange follower : KeyRuns.outOfOrder(ranges, state.index())) {
-                ranges.remove(follower);
-                otherOffsets.add(follower.stored.getOffset());
+            for (MessageRange successor : KeyRuns.outOfOrder(ranges, state.index())) {
+                ranges.remove(successor);
+                otherOffsets.add(successor.stored.getOffset());
             }
         }
         int named = action.getOffsetsCount() - otherOffsets.size();
@@ -565,7 +577,7 @@ public final class LeaseManager {
         OptionalLong delayMillis = action.hasDelayMillis() ? OptionalLong.of(action.getDelayMillis()) : GROUP_BACKOFF;
         // The consumer has not started the rest of a key run, so those messages use up no retry.
         switch (action.getAction()) {
-            case RELEASE, REJECT, RETURN, UNREADABLE -> returnUncounted(followersOf(held));
+            case RELEASE, REJECT, RETURN, UNREADABLE -> returnUncounted(successorsOf(held));
             default -> {}
         }
         switch (action.getAction()) {
@@ -655,8 +667,8 @@ public final class LeaseManager {
         return ShareMessages.DONE;
     }
 
-    private List<MessageRange> followersOf(Collection<MessageRange> ended) {
-        return state.settings().keyOrdered() ? KeyRuns.followersOf(ended, state.index()) : List.of();
+    private List<MessageRange> successorsOf(Collection<MessageRange> ended) {
+        return state.settings().keyOrdered() ? KeyRuns.successorsOf(ended, state.index()) : List.of();
     }
 
     /** Makes leased messages available again, without counting the delivery as an attempt. */
@@ -714,7 +726,7 @@ public final class LeaseManager {
             (message.status() == Status.LEASED ? leased : delayEnded ? retried : outlived).add(message);
         }
         if (!leased.isEmpty()) {
-            leased.addAll(followersOf(leased)); // The consumer may have started any of them.
+            leased.addAll(successorsOf(leased)); // The consumer may have started any of them.
             leased.forEach(lastAttempts::onExpired);
             retry(leased, GROUP_BACKOFF, "the lease expired with no retries left", false);
         }

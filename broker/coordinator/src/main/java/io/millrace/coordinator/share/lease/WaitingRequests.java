@@ -5,16 +5,16 @@ import io.millrace.coordinator.share.state.ShareContext;
 import io.millrace.coordinator.share.state.ShareGroupState;
 import io.millrace.node.capacity.StateBytes;
 import java.util.ArrayList;
-import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.PriorityQueue;
 import java.util.function.Predicate;
 
 /**
- * The requests of one group that wait for messages, longest wait first, so that idle consumers take turns. They are not
- * stored, because the runtime sends them to the next coordinator.
+ * The requests of one group that wait for messages. They are not stored, because the runtime sends them to the next coordinator.
  *
  * <p>A request must be removed as soon as its response could no longer reach the consumer. Its leases would otherwise
  * expire, and use up a retry.
@@ -24,16 +24,22 @@ public final class WaitingRequests {
     private static final int BYTES_PER_TOPIC_OR_PARTITION = 128;
 
     /** A stream has up to four requests in flight, and a Kafka consumer one for each broker. */
-    private static final int PER_MEMBER_MAX = 16;
+    private static final int AVERAGE_PER_MEMBER = 16;
 
     /** The key under which the runtime defers the response to a request. */
     public record WaitId(String group, long number) {}
 
     record Waiter(WaitId id, LeaseRequest request) {}
 
+    /** @param leases counts consecutive messages of one delivery as one */
+    private record Turn(int leases, List<Waiter> waiters) {}
+
+    private static final Comparator<Turn> TURN_ORDER = Comparator.comparingInt(Turn::leases)
+            .thenComparingLong(turn -> turn.waiters().get(0).id().number());
+
     private final ShareGroupState state;
     private final ShareContext context;
-    private final Map<WaitId, Waiter> byId = new LinkedHashMap<>();
+    private final Map<WaitId, Waiter> byId = new HashMap<>();
     private final Map<String, List<Waiter>> byMember = new HashMap<>();
 
     WaitingRequests(ShareGroupState state, ShareContext context) {
@@ -45,7 +51,7 @@ public final class WaitingRequests {
     WaitId add(LeaseRequest request) {
         Waiter waiter = new Waiter(new WaitId(state.name, context.nextWaitId()), request);
         // A client can send requests without joining the group, so they need a limit of their own.
-        if (byId.size() < PER_MEMBER_MAX * context.limits.membersMax()
+        if (byId.size() < AVERAGE_PER_MEMBER * context.limits.membersMax()
                 && state.memory.check(GroupMemory.Part.WAITS, bytesOf(request)).isEmpty()) {
             state.memory.add(GroupMemory.Part.WAITS, bytesOf(request));
             byId.put(waiter.id(), waiter);
@@ -76,9 +82,45 @@ public final class WaitingRequests {
         return removed;
     }
 
-    /** Returns a view, longest wait first. */
-    Collection<Waiter> all() {
-        return byId.values();
+    /** Returns how many members would share a message: those that wait, and the given one. */
+    int memberCountWith(String memberId) {
+        return byMember.size() + (byMember.containsKey(memberId) ? 0 : 1);
+    }
+
+    /**
+     * Returns the requests in the order in which they get messages. The member with the fewest leases goes first, so
+     * that no consumer prefetches a job while another one is idle. Among equals, the longest wait does. The requests of
+     * one member keep their order.
+     *
+     * <p>The order follows the leases that the caller grants meanwhile. It must not add or remove requests.
+     */
+    Iterator<Waiter> inTurn() {
+        PriorityQueue<Turn> turns = new PriorityQueue<>(TURN_ORDER);
+        byMember.values().forEach(waiters -> turns.add(turnOf(waiters)));
+        return new Iterator<>() {
+            /** The remaining requests of the member whose turn it was last. */
+            private List<Waiter> remaining = List.of();
+
+            @Override
+            public boolean hasNext() {
+                return !turns.isEmpty() || !remaining.isEmpty();
+            }
+
+            @Override
+            public Waiter next() {
+                if (!remaining.isEmpty()) {
+                    turns.add(turnOf(remaining));
+                }
+                List<Waiter> waiters = turns.remove().waiters();
+                remaining = waiters.subList(1, waiters.size());
+                return waiters.get(0);
+            }
+        };
+    }
+
+    private Turn turnOf(List<Waiter> waiters) {
+        return new Turn(
+                state.index().leasedBy(waiters.get(0).request().memberId()).size(), waiters);
     }
 
     private static long bytesOf(LeaseRequest request) {

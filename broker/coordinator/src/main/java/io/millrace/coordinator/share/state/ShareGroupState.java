@@ -543,8 +543,8 @@ public final class ShareGroupState {
         byDelivery.values().forEach(transition -> write(newRecord().setTransition(transition)));
     }
 
-    /** Gives the followers of a key run the lease of its first message. */
-    public void leaseFollowers(List<MessageRange> run) {
+    /** Gives the successors of a key run the lease of its first message. */
+    public void leaseSuccessors(List<MessageRange> run) {
         MessageRange first = run.get(0);
         InvariantViolation.check(
                 first.status() == Status.LEASED
@@ -556,8 +556,8 @@ public final class ShareGroupState {
                 "a run has the oldest messages of its key");
 
         var transition = StoredTransition.newBuilder()
-                .setDelivery(first.delivery.toBuilder().setIsFollower(true));
-        run.subList(1, run.size()).forEach(follower -> addSequences(follower, transition));
+                .setDelivery(first.delivery.toBuilder().setIsSuccessor(true));
+        run.subList(1, run.size()).forEach(successor -> addSequences(successor, transition));
         write(newRecord().setTransition(transition));
     }
 

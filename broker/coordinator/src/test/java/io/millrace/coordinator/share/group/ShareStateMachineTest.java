@@ -60,6 +60,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -385,12 +386,44 @@ class ShareStateMachineTest {
         assertThat(acquireRuns("b", 7)).isEmpty();
     }
 
-    @Test
-    void groupWithoutRetriesHasNoKeyRuns() {
+    @ParameterizedTest
+    @CsvSource({"max.retries,0", "ttl.ms,3600000", "fairness.max.leases,8"})
+    void someSettingsExcludeKeyRuns(String name, String value) {
         produce(1, 10);
-        join(Map.of("ordering", "key", "max.retries", "0"));
+        join(Map.of("ordering", "key", "fairness.key", "key", name, value));
 
         assertThat(acquireRuns("a", 7)).containsExactly("0#1");
+    }
+
+    @Test
+    void memberWithTheFewestLeasesGetsTheNextMessage() {
+        join(Map.of());
+        var first = await(pipelined("a", 1));
+        var second = await(pipelined("a", 2, 1L));
+        var idle = await(pipelined("b", 1));
+
+        produce(0, 2);
+        completeScans();
+
+        assertThat(List.of(first.get(), second.get(), idle.get())).containsExactly(List.of(0L), List.of(), List.of(1L));
+    }
+
+    @Test
+    void waitingConsumersOfKeyRunsShareTheKeys() {
+        join(Map.of("ordering", "key"));
+        var requests = Stream.of("a", "b").map(member -> {
+            ShareCommand.Builder command = request(member, 100);
+            command.getAcquireBuilder().setAcceptsKeyRuns(true);
+            return await(command);
+        });
+        var leases = requests.toList();
+
+        produce(1, 2);
+        produce(2, 2);
+        completeScans();
+
+        assertThat(leases.get(0).get()).containsExactly(0L, 1L);
+        assertThat(leases.get(1).get()).containsExactly(2L, 3L);
     }
 
     @Test
@@ -403,14 +436,6 @@ class ShareStateMachineTest {
         completeScans();
 
         assertThat(List.of(second.get(), first.get())).containsExactly(List.of(0L), List.of(1L));
-    }
-
-    @Test
-    void keyRunKeepsTheLimitOfAFairnessKey() {
-        produce(1, 10);
-        join(Map.of("ordering", "key", "fairness.key", "key", "fairness.max.leases", "2"));
-
-        assertThat(acquireRuns("a", 7)).containsExactly("0#1", "+1#1");
     }
 
     @Test
@@ -1331,7 +1356,7 @@ class ShareStateMachineTest {
         return ShareCommands.acquire("g", member, 5, count, 0);
     }
 
-    /** Returns "OFFSET#COUNT" for each lease of a consumer that accepts key runs. A follower starts with "+". */
+    /** Returns "OFFSET#COUNT" for each lease of a consumer that accepts key runs. A successor starts with "+". */
     private List<String> acquireRuns(String member, int count) {
         ShareCommand.Builder command = request(member, count);
         command.getAcquireBuilder().setAcceptsKeyRuns(true);

@@ -412,9 +412,9 @@ public final class DefaultQueueConsumer implements QueueConsumer {
     }
 
     /** Lets the application take the next message of a key run. */
-    void unblock(Delivery follower) {
-        if (blocked.remove(follower)) {
-            buffered.add(follower);
+    void unblock(Delivery successor) {
+        if (blocked.remove(successor)) {
+            buffered.add(successor);
         }
     }
 

@@ -50,7 +50,7 @@ final class Delivery implements QueueMessage {
     private @Nullable Thread handlerThread;
 
     /** The next message of its key run, until the settlement of this one has a result, or this one is lost. */
-    private @Nullable Delivery follower;
+    private @Nullable Delivery successor;
 
     private Delivery(
             DefaultQueueConsumer consumer,
@@ -88,7 +88,7 @@ final class Delivery implements QueueMessage {
             int sizeBytes = messages.getRecords(i).getSerializedSize();
             deliveries.add(new Delivery(consumer, record, sizeBytes, acknowledgement, leaseNanos, nowNanos));
             if (messages.getIsKeyRun() && i > 0) {
-                deliveries.get(i - 1).follower = deliveries.get(i);
+                deliveries.get(i - 1).successor = deliveries.get(i);
             }
         }
         return deliveries;
@@ -231,8 +231,8 @@ final class Delivery implements QueueMessage {
             consumer.leaseFailures.warn("The lease of {} has expired, so it will be delivered again", this);
             abandon(leaseError("is no longer leased, because the lease could not be renewed within "
                     + TimeUnit.NANOSECONDS.toMillis(leaseNanos) + " ms (lease.ms)"));
-        } else if (follower != null && nowNanos - leasedAtNanos >= leaseNanos) {
-            dropFollowers(); // If the acknowledgement has not arrived, their leases end with this one.
+        } else if (successor != null && nowNanos - leasedAtNanos >= leaseNanos) {
+            dropSuccessors(); // If the acknowledgement has not arrived, their leases end with this one.
         }
     }
 
@@ -242,17 +242,17 @@ final class Delivery implements QueueMessage {
         if (handlerThread != null) {
             handlerThread.interrupt();
         }
-        dropFollowers();
+        dropSuccessors();
     }
 
     /** Gives up the rest of the key run. The broker takes it back together with this message. */
-    private void dropFollowers() {
-        Delivery next = follower;
-        follower = null;
+    private void dropSuccessors() {
+        Delivery next = successor;
+        successor = null;
         while (next != null) {
             Delivery dropped = next;
-            next = dropped.follower;
-            dropped.follower = null;
+            next = dropped.successor;
+            dropped.successor = null;
             dropped.abandon(dropped.leaseError("has returned to the group with an earlier message of its key"));
         }
     }
@@ -278,10 +278,10 @@ final class Delivery implements QueueMessage {
             settled = true;
             if (lost != null) {
                 return CompletableFuture.failedFuture(lost);
-            } else if (follower != null && action.getAction() == Action.ACKNOWLEDGE) {
-                consumer.unblock(follower);
+            } else if (successor != null && action.getAction() == Action.ACKNOWLEDGE) {
+                consumer.unblock(successor);
             } else {
-                dropFollowers();
+                dropSuccessors();
             }
             return submit(action);
         }
@@ -296,9 +296,9 @@ final class Delivery implements QueueMessage {
                         "Cannot settle {}, which may be delivered again: {}",
                         this,
                         failure.get().getMessage());
-                dropFollowers();
+                dropSuccessors();
             }
-            follower = null;
+            successor = null;
         });
     }
 
