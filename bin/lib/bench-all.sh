@@ -14,7 +14,12 @@ suite streams 45 '--seconds 5 --warm-up 2 --first-warm-up 120 --megabytes 500' "
   --systems millrace,millrace-kafka,millrace-generated,millrace-secure,kafka,kafka-flushed,nats \
   --scenarios read-12p,latency,1KiB-1p,1KiB-12p --only=1KiB-1p=millrace,kafka \
   --only={read-12p,latency}=millrace,millrace-generated,kafka,nats
-suite delivery 45 '--seconds 5 --warm-up 1 --first-warm-up 90' "$brief" delivery
+# The high rates come first, because they warm up the code that the low ones measure.
+rates=(consumer-max queue-max consumer-10000 queue-10000 queue-one-key consumer-1000 queue-1000 queue-200 queue-100
+  consumer-100 queue-10 consumer-10)
+suite delivery 30 '--seconds 4 --warm-up 1 --first-warm-up 15' "$brief" \
+  delivery --systems millrace,millrace-kafka,kafka,nats-flushed --scenarios "$(IFS=, && echo "${rates[*]}")" \
+  --only=queue-200=millrace-kafka,kafka
 suite cold-delivery 2 '--runs 1 --seconds 10' '--seconds 1' \
   delivery --systems millrace,nats-flushed --scenarios queue-100 --warm-up 0 --first-warm-up 0
 suite keyed 25 '--seconds 7 --warm-up 2 --first-warm-up 120' "$brief" \

@@ -24,8 +24,8 @@ final class LoadChart {
     private static final List<Panel> PANELS = List.of(
             new Panel("p50, ms", "end-to-end latency, p50, ms"),
             new Panel("p99, ms", "end-to-end latency, p99, ms"),
-            new Panel("servers' CPU, cores", "server CPU, cores"),
-            new Panel("servers' RSS, MiB", "RSS of the three servers, MiB"));
+            new Panel("CPU, cores", "server CPU, cores"),
+            new Panel("RSS, MiB", "RSS of the three servers, MiB"));
 
     private static final int PLOT_WIDTH = 170;
     private static final int PLOT_HEIGHT = 160;
@@ -68,8 +68,8 @@ final class LoadChart {
             <svg xmlns="http://www.w3.org/2000/svg" width="910" viewBox="0 0 910 520"
              font-family="Helvetica, Arial, sans-serif" font-size="11" fill="#1f2328">
             <rect width="100%%" height="100%%" fill="white"/>
-            <text x="14" y="22" font-size="12">From publisher to handler, against the load in messages/s. Lower is
-            better. The last point of a line is saturation, with 4,000 messages in flight.</text>
+            <text x="14" y="22" font-size="12">From publisher to handler, against the load in messages/s. CPU and RSS
+            are those of all three servers. The last point of a line is saturation.</text>
             %s</svg>
             """
                 .formatted(chart.body);
@@ -145,9 +145,9 @@ final class LoadChart {
     }
 
     private static String label(int exponent) {
-        return exponent >= 3
-                ? label(exponent - 3) + "k"
-                : BigDecimal.ONE.scaleByPowerOfTen(exponent).toPlainString();
+        int thousands = Math.max(0, exponent / 3);
+        return BigDecimal.ONE.scaleByPowerOfTen(exponent - 3 * thousands).toPlainString()
+                + List.of("", "k", "M").get(thousands);
     }
 
     private void append(String element, Object... arguments) {
