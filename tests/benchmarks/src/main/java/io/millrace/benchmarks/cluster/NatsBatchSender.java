@@ -18,7 +18,7 @@ import java.util.function.BooleanSupplier;
 
 /**
  * A sender that uses the fast batch publishing of NATS 2.14 (ADR-50), which jnats does not implement. The server
- * acknowledges many messages at once, and tells the sender how many may be in flight. One thread must send.
+ * acknowledges many messages at once, and decides how many may be in flight. One thread must send.
  */
 final class NatsBatchSender implements LoadClient.Sender {
     /** The most messages for each acknowledgement. The server chooses the actual number. */
