@@ -32,13 +32,10 @@ final class NatsBatchSender implements LoadClient.Sender {
 
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** The ordinal is the number in the reply subject. */
-    private enum Operation {
-        START,
-        APPEND,
-        APPEND_AND_END,
-        END
-    }
+    // The operations in a reply subject.
+    private static final int START = 0;
+    private static final int APPEND = 1;
+    private static final int END_WITHOUT_MESSAGE = 3;
 
     private final Connection connection;
     private final Dispatcher dispatcher;
@@ -96,16 +93,16 @@ final class NatsBatchSender implements LoadClient.Sender {
                 inFlight.add(acknowledgement);
                 sent++;
             }
-            publish(sent, sent == 1 ? Operation.START : Operation.APPEND, value);
+            publish(sent, sent == 1 ? START : APPEND, value);
         }
 
         void end() {
-            publish(sent + 1, Operation.END, new byte[0]);
+            publish(sent + 1, END_WITHOUT_MESSAGE, new byte[0]);
             await(inFlight::isEmpty);
         }
 
-        private void publish(long sequence, Operation operation, byte[] value) {
-            String replyTo = inbox + "." + FLOW_MAX + ".fail." + sequence + "." + operation.ordinal() + ".$FI";
+        private void publish(long sequence, int operation, byte[] value) {
+            String replyTo = inbox + "." + FLOW_MAX + ".fail." + sequence + "." + operation + ".$FI";
             connection.publish(subject, replyTo, value);
         }
 
