@@ -37,7 +37,7 @@ suite launch 1 '' '' launch
 suite restart 11 '' '--partitions 20' restart
 suite idle 25 '' '--partitions 300' idle
 suite topics 3 '' '--topics 20' topics
-suite delayed 6 '--seconds 12' '--seconds 1 --messages 1000' delayed
+suite delayed 11 '--seconds 70' '--seconds 1 --messages 1000' delayed
 suite tiered 5 '--megabytes 2000' '--seconds 1 --megabytes 150' tiered
 suite schemas 2 '--seconds 4' '--seconds 1' schemas
 suite delay 3 '--seconds 4' '--seconds 1' delay
