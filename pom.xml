@@ -24,7 +24,7 @@
     <module>protocol</module>
     <module>common</module>
     <module>raft</module>
-    <module>partition/replica</module>
+    <module>partition</module>
     <module>partition/object-store</module>
     <module>partition/tiering</module>
     <module>controller</module>
@@ -34,8 +34,8 @@
     <module>broker/coordinator</module>
     <module>broker/requests</module>
     <module>broker/kafka-messages</module>
-    <module>broker/server</module>
-    <module>client/java</module>
+    <module>broker</module>
+    <module>client</module>
     <module>client/copy</module>
     <module>cli</module>
     <module>testkit/embedded-broker</module>

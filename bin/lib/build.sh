@@ -85,7 +85,7 @@ build_broker_and_cli() {
 
 broker_and_cli_are_current() {
   local module stamp="$MILLRACE_HOME/target/millrace-built" sources=("$MILLRACE_HOME/pom.xml")
-  local broker="$MILLRACE_HOME/broker/server/target/millrace-broker.jar" cli="$MILLRACE_HOME/cli/target/millrace-cli.jar"
+  local broker="$MILLRACE_HOME/broker/target/millrace-broker.jar" cli="$MILLRACE_HOME/cli/target/millrace-cli.jar"
   for module in protocol{/core,} common raft partition/{replica,object-store,tiering} controller \
     broker/{schema,node,coordinator-messages,coordinator,requests,kafka-messages,server} client/{java,copy} cli; do
     sources+=("$MILLRACE_HOME/$module/pom.xml" "$MILLRACE_HOME/$module/src/main")
@@ -96,7 +96,7 @@ broker_and_cli_are_current() {
 }
 
 package_broker_and_cli() {
-  maven_package "$MILLRACE_HOME/target/millrace-built" broker/server,cli -Dmaven.test.skip
+  maven_package "$MILLRACE_HOME/target/millrace-built" broker,cli -Dmaven.test.skip
 }
 
 # Compiles the test classes of a module if they are missing or out of date.

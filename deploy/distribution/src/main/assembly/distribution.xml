@@ -36,7 +36,7 @@
         <include>protocol/src/main/proto/**</include>
         <include>raft/src/main/java/io/millrace/raft/core/RaftCore.java</include>
         <include>raft/src/test/resources/scenarios/*</include>
-        <include>partition/replica/src/test/java/io/millrace/partition/replica/PartitionActorTest.java</include>
+        <include>partition/src/test/java/io/millrace/partition/replica/PartitionActorTest.java</include>
         <include>raft/src/test/java/io/millrace/raft/runtime/RaftActorTest.java</include>
         <include>controller/src/test/java/io/millrace/controller/ControllerTest.java</include>
         <include>samples/**</include>

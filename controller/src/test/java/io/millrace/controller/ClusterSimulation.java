@@ -4,7 +4,7 @@ import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import io.millrace.partition.replica.replay.PartitionStateMachine;
 import io.millrace.raft.sim.SimulatedBrokers;
 import io.millrace.raft.sim.SimulatedGroup;
 import io.millrace.raft.sim.model.HashingStateMachine;

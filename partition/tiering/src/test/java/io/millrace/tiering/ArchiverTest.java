@@ -7,7 +7,7 @@ import io.millrace.partition.producer.Generation;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.replica.api.FutureTimestamps;
-import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import io.millrace.partition.replica.replay.PartitionStateMachine;
 import io.millrace.partition.replica.remote.DamagedObjectException;
 import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;

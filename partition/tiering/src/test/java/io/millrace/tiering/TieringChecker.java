@@ -1,7 +1,7 @@
 package io.millrace.tiering;
 
 import io.millrace.partition.producer.ManifestPointer;
-import io.millrace.partition.replica.recovery.PrefixTruncation;
+import io.millrace.partition.replica.replay.PrefixTruncation;
 import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.protocol.record.RecordBatch;

@@ -7,7 +7,7 @@ import io.millrace.partition.producer.Generation;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.produce.WriteHandler;
-import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import io.millrace.partition.replica.replay.PartitionStateMachine;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.raft.RaftFixtures;

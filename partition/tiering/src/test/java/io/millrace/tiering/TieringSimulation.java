@@ -1,6 +1,6 @@
 package io.millrace.tiering;
 
-import io.millrace.partition.replica.recovery.PrefixTruncation;
+import io.millrace.partition.replica.replay.PrefixTruncation;
 import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.partition.replica.remote.TieringPolicy;

@@ -43,8 +43,8 @@ class QuickstartBootstrapTest {
             #!/usr/bin/env bash
             echo built >>builds
             until [ -s second.err ]; do sleep 0.05; done
-            mkdir -p broker/server/target/lib cli/target/lib
-            touch broker/server/target/millrace-broker.jar cli/target/millrace-cli.jar
+            mkdir -p broker/target/lib cli/target/lib
+            touch broker/target/millrace-broker.jar cli/target/millrace-cli.jar
             """;
 
     private static final String DESCRIBE = "bin/millrace topic describe quickstart";

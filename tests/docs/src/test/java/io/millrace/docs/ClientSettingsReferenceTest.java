@@ -39,7 +39,7 @@ import org.junit.jupiter.api.Test;
  * comes from the default instance, and the range from the values that the constructor accepts.
  */
 class ClientSettingsReferenceTest {
-    private static final String SOURCES = "client/java/src/main/java/";
+    private static final String SOURCES = "client/src/main/java/";
     private static final String REQUIRED = "required";
     private static final List<Record> DEFAULTS = List.of(
             RetryPolicy.DEFAULT,

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 /** Generates {@code errors.md} from the comments in {@code errors.proto} and in the client's {@link ErrorCode}. */
 class ErrorsReferenceTest {
     private static final String PROTO = "protocol/src/main/proto/millrace/v1/errors.proto";
-    private static final String JAVA = "client/java/src/main/java/io/millrace/client/common/ErrorCode.java";
+    private static final String JAVA = "client/src/main/java/io/millrace/client/common/ErrorCode.java";
     private static final Pattern REASON = Pattern.compile("((?: *//.*\n)+) *([A-Z_]+) = ([1-9][0-9]*);");
     private static final Pattern CLIENT_ERROR = Pattern.compile("/\\*\\*([^/]*)\\*/\\s*([A-Z_]+)\\(Effect");
 

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.broker.recovery.OfflineTools;
+import io.millrace.broker.offline.OfflineTools;
 import io.millrace.cli.MillraceCli;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;

@@ -1,7 +1,7 @@
 package io.millrace.node.lifecycle;
 
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.partition.replica.recovery.LogSurvey;
+import io.millrace.partition.replica.replay.LogSurvey;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.record.CorruptRecordBatchException;
 import io.millrace.protocol.record.RecordBatch;

@@ -7,7 +7,7 @@ import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.producer.OpenTransaction;
 import io.millrace.partition.replica.api.PartitionRecovery;
-import io.millrace.partition.replica.recovery.LogSurvey;
+import io.millrace.partition.replica.replay.LogSurvey;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;

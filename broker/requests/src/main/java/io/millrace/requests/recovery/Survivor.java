@@ -1,6 +1,6 @@
 package io.millrace.requests.recovery;
 
-import io.millrace.partition.replica.recovery.LogSurvey;
+import io.millrace.partition.replica.replay.LogSurvey;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -11,7 +11,7 @@ import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
 import io.millrace.coordinator.format.StoredTransaction.Status;
 import io.millrace.coordinator.format.StoredTransactionRecord;
 import io.millrace.partition.producer.OpenTransaction;
-import io.millrace.partition.replica.recovery.LogSurvey;
+import io.millrace.partition.replica.replay.LogSurvey;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.TopicName;

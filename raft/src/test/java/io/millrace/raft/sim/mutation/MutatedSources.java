@@ -38,7 +38,7 @@ public final class MutatedSources extends ClassLoader {
             "io.millrace.copy.standby.");
     /** The module directories, from the root of the checkout. */
     private static final List<String> MODULES =
-            List.of("raft", "partition/replica", "controller", "partition/tiering", "broker/node", "client/copy");
+            List.of("raft", "partition", "controller", "partition/tiering", "broker/node", "client/copy");
 
     /** One text replacement in one source file. */
     public record Patch(String className, String original, String replacement) {

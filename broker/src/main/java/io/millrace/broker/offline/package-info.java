@@ -1,0 +1,10 @@
+/**
+ * The offline tools {@code millrace log} and {@code millrace recover} (docs/design/recovery.md#disaster-recovery).
+ *
+ * <p>A recovery has three steps. {@code SurvivorReport} describes each surviving directory, {@code RecoveryPlanner}
+ * derives a plan from all reports, and {@code RecoveryExecutor} applies the plan to one directory.
+ */
+@NullMarked
+package io.millrace.broker.offline;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,98 @@
+package io.millrace.partition.replica;
+
+import akka.actor.typed.ActorRef;
+import io.millrace.partition.hosting.ReplicaContext;
+import io.millrace.partition.memory.EvictionPlanner;
+import io.millrace.partition.memory.ProducerMemory;
+import io.millrace.partition.replica.produce.WriteAdmission;
+import io.millrace.partition.replica.produce.WriteHandler;
+import io.millrace.partition.replica.replay.ProducerStateManager;
+import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.raft.membership.Membership;
+import io.millrace.raft.model.EntryType;
+import io.millrace.raft.model.NodeId;
+import io.millrace.raft.model.Payload;
+import io.millrace.raft.runtime.RaftCommand;
+import java.util.List;
+import java.util.Set;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The part of a replica that reports the size of its producer state to the broker's {@link ProducerMemory}. On a
+ * leader, it also carries out the plans of an {@link EvictionPlanner}.
+ */
+final class ProducerEvictor {
+    /** The partition's current share, which the replica's actor must pass to {@link #onShare}. */
+    record Share(long bytes, long monotonicMillis) implements ReplicaMessage {}
+
+    private final ReplicaState state;
+    private final ActorRef<RaftCommand> raft;
+    private final ProducerStateManager producerState;
+    private final WriteAdmission admission;
+    private final LongSupplier monotonicMillis;
+    private final ProducerMemory.Account account;
+
+    private List<Integer> brokers = List.of();
+    /** Null unless the replica leads. */
+    private @Nullable EvictionPlanner planner;
+    /** The commit index at the last proposal. A leader that cannot commit must not keep proposing. */
+    private long proposedAtIndex;
+
+    ProducerEvictor(
+            ProducerMemory.Account account,
+            ReplicaState state,
+            ActorRef<RaftCommand> raft,
+            ProducerStateManager producerState,
+            WriteAdmission admission,
+            ReplicaContext context) {
+        this.state = state;
+        this.raft = raft;
+        this.producerState = producerState;
+        this.admission = admission;
+        this.monotonicMillis = context.monotonicMillis();
+        this.account = account;
+    }
+
+    /** Called when the commit index or the replay of the log has advanced. */
+    void onCommitted() {
+        account.setSize(producerState.retryBytes(), producerState.transactionBytes());
+        if (planner != null) {
+            planner.onCommitted(state.offsets().highWatermark(), monotonicMillis.getAsLong());
+        }
+    }
+
+    void onMembershipCommitted(Membership membership) {
+        brokers = membership.members().keySet().stream().map(NodeId::value).toList();
+        account.setLedBrokers(state.isLeader() ? brokers : List.of());
+    }
+
+    void onRoleChanged() {
+        planner = state.isLeader() ? account.takePlanner() : null;
+        account.setLedBrokers(state.isLeader() ? brokers : List.of());
+        admission.refuse(Set.of());
+    }
+
+    void onShare(Share share) {
+        if (planner == null || !state.isServing()) {
+            return;
+        }
+        EvictionPlanner.Plan plan = planner.plan(producerState.loadedState(), share.bytes(), share.monotonicMillis());
+        admission.refuse(plan.refused());
+        if (plan.eviction().isPresent() && proposedAtIndex != state.commitIndex()) {
+            proposedAtIndex = state.commitIndex();
+            raft.tell(new RaftCommand.Propose(
+                    state.term(),
+                    WriteHandler.NO_PROPOSAL,
+                    EntryType.EVICTION,
+                    Payload.wrap(plan.eviction().get().toBytes())));
+        }
+    }
+
+    void close() {
+        if (planner != null) {
+            account.keepPlanner(planner);
+        }
+        account.close();
+    }
+}
