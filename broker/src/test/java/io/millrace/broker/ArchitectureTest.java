@@ -89,10 +89,13 @@ class ArchitectureTest {
             .resideInAnyPackage("io.millrace.shaded.kafka..");
 
     @ArchTest
-    static final ArchRule LISTENERS_SHARE_ONLY_THE_NET_PACKAGE = slices().matching("io.millrace.broker.listener.(*)..")
+    static final ArchRule LISTENERS_SHARE_ONLY_THE_NETWORK_AND_THE_RPC_TABLE = slices().matching(
+                    "io.millrace.broker.listener.(*)..")
             .should()
             .notDependOnEachOther()
-            .ignoreDependency(DescribedPredicate.alwaysTrue(), resideInAnyPackage("io.millrace.broker.listener.net.."));
+            .ignoreDependency(
+                    DescribedPredicate.alwaysTrue(),
+                    resideInAnyPackage("io.millrace.broker.listener.net..", "io.millrace.broker.listener.rpc"));
 
     @ArchTest
     static final ArchRule LISTENERS_REACH_THE_BROKER_ONLY_THROUGH_THE_API = noClasses()

@@ -2,6 +2,7 @@ package io.millrace.client;
 
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.stub.MetadataUtils;
 import io.millrace.client.admin.Admin;
@@ -408,6 +409,35 @@ public final class MillraceClient implements AutoCloseable {
      */
     public Admin admin() {
         return new DefaultAdmin(settings, caller);
+    }
+
+    /**
+     * Calls a unary RPC of the {@code .proto} files on any broker, and waits for its response. Operators' calls are
+     * available in this form, and the {@code .proto} files describe them:
+     *
+     * <pre>{@code
+     * var request = CheckBrokerStopRequest.newBuilder().setBrokerId(2).build();
+     * boolean canStop = client.call(AdminServiceGrpc.getCheckBrokerStopMethod(), request).getCanStop();
+     * }</pre>
+     *
+     * <p>A request that was refused for a temporary reason is retried until the client's timeout. After an unknown
+     * outcome, it is repeated only if the RPC's {@code idempotency_level} is {@code NO_SIDE_EFFECTS} or {@code
+     * IDEMPOTENT}.
+     *
+     * @param method a method of a generated class such as {@code AdminServiceGrpc}
+     * @param request the request message
+     * @param <Q> the type of the request
+     * @param <R> the type of the response
+     * @return the response message
+     * @throws MillraceException if the call fails; OUTCOME_UNKNOWN means that a change may have been applied
+     * @throws IllegalArgumentException if the method is a stream
+     */
+    public <Q, R> R call(MethodDescriptor<Q, R> method, Q request) {
+        if (method.getType() != MethodDescriptor.MethodType.UNARY) {
+            throw new IllegalArgumentException(
+                    method.getFullMethodName() + " is a stream; use a producer, a consumer or a queue instead");
+        }
+        return Futures.await(caller.send(method, request));
     }
 
     /**

@@ -2,10 +2,15 @@ package io.millrace.cli.support;
 
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonGenerator;
+import com.google.protobuf.Message;
+import io.millrace.protocol.protobuf.JsonForm;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 
 /**
  * A writer for single-line JSON documents. It uses only Jackson's streaming API, because data binding would double the
@@ -34,6 +39,30 @@ public final class Json {
             throw new UncheckedIOException("unexpected I/O error while writing JSON to memory", e);
         }
         return bytes.toString(StandardCharsets.UTF_8) + "\n";
+    }
+
+    /** Returns a message as one line, with the same fields as in the HTTP API. */
+    public static String line(Message message) {
+        return line(out -> write(out, JsonForm.of(message)));
+    }
+
+    private static void write(JsonGenerator out, Object value) throws IOException {
+        if (value instanceof Map<?, ?> fields) {
+            out.writeStartObject();
+            for (Map.Entry<?, ?> field : fields.entrySet()) {
+                out.writeFieldName(field.getKey().toString());
+                write(out, field.getValue());
+            }
+            out.writeEndObject();
+        } else if (value instanceof List<?> items) {
+            out.writeStartArray();
+            for (Object item : items) {
+                write(out, item);
+            }
+            out.writeEndArray();
+        } else {
+            out.writeObject(value instanceof Optional<?> ? null : value);
+        }
     }
 
     /** Writes an array field. {@code value} writes one complete JSON value for each item. */

@@ -1,9 +1,9 @@
 package io.millrace.tiering;
 
 import io.millrace.partition.producer.ManifestPointer;
-import io.millrace.partition.replica.replay.PrefixTruncation;
 import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
+import io.millrace.partition.replica.replay.PrefixTruncation;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.raft.log.Retention;

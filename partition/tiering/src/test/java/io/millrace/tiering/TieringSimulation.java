@@ -1,11 +1,11 @@
 package io.millrace.tiering;
 
-import io.millrace.partition.replica.replay.PrefixTruncation;
 import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.partition.replica.remote.UploadRound;
 import io.millrace.partition.replica.remote.UploadScheduler;
+import io.millrace.partition.replica.replay.PrefixTruncation;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.TransactionMarker;

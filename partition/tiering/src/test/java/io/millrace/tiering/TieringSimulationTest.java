@@ -3,9 +3,9 @@ package io.millrace.tiering;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.producer.ProducerState;
-import io.millrace.partition.replica.replay.PartitionStateMachine;
 import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.partition.replica.remote.UploadScheduler;
+import io.millrace.partition.replica.replay.PartitionStateMachine;
 import io.millrace.raft.sim.mutation.MutatedSources;
 import io.millrace.raft.sim.mutation.MutatedSources.Patch;
 import io.millrace.testing.Scale;

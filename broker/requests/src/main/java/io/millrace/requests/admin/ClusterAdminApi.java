@@ -21,6 +21,7 @@ import io.millrace.protocol.v1.ChangeVoterRequest;
 import io.millrace.protocol.v1.ChangeVoterResponse;
 import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
 import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
+import io.millrace.protocol.v1.DescribeFeaturesRequest;
 import io.millrace.protocol.v1.DescribeFeaturesResponse;
 import io.millrace.protocol.v1.DrainBrokerRequest;
 import io.millrace.protocol.v1.LeaderLoad;
@@ -287,7 +288,8 @@ public final class ClusterAdminApi {
     }
 
     /** Returns the cluster's feature level, and the range of levels that each broker supports. */
-    public CompletionStage<DescribeFeaturesResponse> describeFeatures(RequestContext context) {
+    public CompletionStage<DescribeFeaturesResponse> describeFeatures(
+            DescribeFeaturesRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         ClusterMetadata known = topics.metadata();
         DescribeFeaturesResponse.Builder response =

@@ -23,6 +23,7 @@ import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.CreateRouteRequest;
 import io.millrace.protocol.v1.ImportStateResponse;
+import io.millrace.protocol.v1.ListRoutesRequest;
 import io.millrace.protocol.v1.ListRoutesResponse;
 import io.millrace.protocol.v1.Route;
 import io.millrace.protocol.v1.RoutePartition;
@@ -188,7 +189,7 @@ public final class RouteApi {
     }
 
     /** Lists the routes that the caller owns, and those for which it has {@code DESCRIBE} on both topics. */
-    public CompletionStage<ListRoutesResponse> listRoutes(RequestContext caller) {
+    public CompletionStage<ListRoutesResponse> listRoutes(ListRoutesRequest request, RequestContext caller) {
         return client(caller).list(deadline(caller)).thenApply(routes -> ListRoutesResponse.newBuilder()
                 .addAllRoutes(routes.stream()
                         .filter(it -> isVisible(caller, it.getDefinition()))

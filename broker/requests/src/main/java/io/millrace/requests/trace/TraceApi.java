@@ -33,7 +33,7 @@ import java.util.concurrent.CompletionStage;
  */
 public final class TraceApi {
     /** The highest limit of {@link #listShareMessages}. */
-    public static final int MESSAGES_MAX = 500;
+    private static final int MESSAGES_MAX = 500;
 
     private static final int MESSAGES_DEFAULT = 100;
     private static final int TRACES_IN_FLIGHT_MAX = 8;

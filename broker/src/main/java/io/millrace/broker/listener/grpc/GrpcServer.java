@@ -1,7 +1,6 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.actor.typed.ActorSystem;
-import akka.grpc.ServiceDescription;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.japi.function.Function;
@@ -13,6 +12,7 @@ import io.millrace.broker.listener.grpc.transport.GrpcMethod;
 import io.millrace.broker.listener.grpc.transport.GrpcTransport;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.ClientProtocol;
+import io.millrace.broker.listener.rpc.RpcTable;
 import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.common.memory.HeapBudget;
 import io.millrace.node.capacity.CapacityUsage;
@@ -20,42 +20,13 @@ import io.millrace.node.config.LiveSettings;
 import io.millrace.node.error.RequestError;
 import io.millrace.protocol.ClientIdHeader;
 import io.millrace.protocol.standby.ClusterRole;
-import io.millrace.protocol.v1.AdminService;
-import io.millrace.protocol.v1.AdminServicePowerApiHandlerFactory;
-import io.millrace.protocol.v1.BackupService;
-import io.millrace.protocol.v1.BackupServicePowerApiHandlerFactory;
-import io.millrace.protocol.v1.ClusterService;
-import io.millrace.protocol.v1.ClusterServicePowerApiHandlerFactory;
-import io.millrace.protocol.v1.GroupService;
-import io.millrace.protocol.v1.GroupServicePowerApiHandlerFactory;
-import io.millrace.protocol.v1.MessageService;
-import io.millrace.protocol.v1.MessageServicePowerApiHandlerFactory;
-import io.millrace.protocol.v1.QueueService;
-import io.millrace.protocol.v1.QueueServicePowerApiHandlerFactory;
-import io.millrace.protocol.v1.RouteService;
-import io.millrace.protocol.v1.RouteServicePowerApiHandlerFactory;
-import io.millrace.protocol.v1.SchedulerService;
-import io.millrace.protocol.v1.SchedulerServicePowerApiHandlerFactory;
-import io.millrace.protocol.v1.SchemaService;
-import io.millrace.protocol.v1.SchemaServicePowerApiHandlerFactory;
-import io.millrace.protocol.v1.SecurityService;
-import io.millrace.protocol.v1.SecurityServicePowerApiHandlerFactory;
-import io.millrace.protocol.v1.StandbyService;
-import io.millrace.protocol.v1.StandbyServicePowerApiHandlerFactory;
-import io.millrace.protocol.v1.TraceService;
-import io.millrace.protocol.v1.TraceServicePowerApiHandlerFactory;
-import io.millrace.protocol.v1.TransactionService;
-import io.millrace.protocol.v1.TransactionServicePowerApiHandlerFactory;
 import io.millrace.requests.Apis;
-import io.millrace.requests.consume.ConsumeApi;
 import io.millrace.requests.memory.RequestBudget;
 import io.millrace.requests.request.AccessControl;
 import io.millrace.requests.request.RequestContext;
-import io.millrace.requests.share.ReceiveApi;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPipeline;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -66,35 +37,18 @@ import java.util.stream.Stream;
 
 /** All gRPC services of a broker, as a protocol of the client port. Thread-safe. */
 public final class GrpcServer implements ClientProtocol {
-    /** The methods whose responses are reserved in the response memory. */
-    private static final Set<String> RECORD_METHODS = Set.of(
-            "Produce",
-            "ProduceStream",
-            "ScheduleMessages",
-            "PrepareMessage",
-            "DescribeScheduledMessage",
-            "PollMessageChecks",
-            "Fetch",
-            "FetchStream",
-            "Subscribe",
-            "Consume",
-            "Receive");
-
     /**
      * The broker allows one call for this much heap. That limits the number of calls even if each takes little memory.
      */
     private static final int HEAP_BYTES_PER_CALL = 64 << 10;
 
-    private record Service(
-            ServiceDescription description, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {}
-
     private final CallMemoryRegistry accounts;
     private final CallCharges charges;
     private final ClusterIdFilter clusterIdFilter;
     private final AccessControl access;
-    private final MessageGrpcService messages;
-    private final ReceiveApi receive;
-    private final ConsumeApi consume;
+    private final Apis apis;
+    private final RecordRpcs recordRpcs;
+    private final GeneratedServices services;
     private final HealthGrpcService health;
     private final GrpcTransport transport;
 
@@ -110,114 +64,29 @@ public final class GrpcServer implements ClientProtocol {
         this.accounts = new CallMemoryRegistry(apis.responseMemory());
         this.charges = new CallCharges(requests, apis.responseMemory().connectionState());
         this.clusterIdFilter = new ClusterIdFilter(apis.clusterId());
-        this.messages = new MessageGrpcService(
+        this.apis = apis;
+        this.services = new GeneratedServices(errors, system);
+        this.recordRpcs = new RecordRpcs(
                 apis, accounts, requests, live.get().clientListener().inFlightRequestsMax());
-        this.receive = apis.queues().streams();
         this.access = apis.access();
-        this.consume = apis.consume();
-        Map<String, Supplier<Service>> own = servicesOf(apis, system);
-        this.health = new HealthGrpcService(ready, own.keySet());
+        this.health = new HealthGrpcService(ready, Set.copyOf(RpcTable.SERVICES));
         Map<String, Supplier<List<GrpcMethod>>> all = new HashMap<>();
-        own.forEach((name, service) -> all.put(name, () -> methodsOf(service.get())));
+        RpcTable.SERVICES.forEach(name -> all.put(name, () -> methodsOf(name)));
         all.put(HealthGrpcService.NAME, () -> health.methods(errors, system));
         ReflectionGrpcService.NAMES.forEach(
-                name -> all.put(name, () -> ReflectionGrpcService.methods(descriptorsOf(own), errors, system)));
+                name -> all.put(name, () -> ReflectionGrpcService.methods(descriptors(), errors, system)));
         this.transport = new GrpcTransport(all, transportOptions(system, live, apis));
     }
 
-    private Map<String, Supplier<Service>> servicesOf(Apis apis, ActorSystem<?> system) {
-        var errors = GrpcErrors.handler(apis.errors());
-        Map<String, Supplier<Service>> services = new LinkedHashMap<>();
-        services.put(
-                MessageService.name,
-                () -> new Service(
-                        MessageService.description,
-                        MessageServicePowerApiHandlerFactory.create(messages, errors, system)));
-        services.put(
-                ClusterService.name,
-                () -> new Service(
-                        ClusterService.description,
-                        ClusterServicePowerApiHandlerFactory.create(
-                                new ClusterGrpcService(apis.cluster()), errors, system)));
-        services.put(
-                AdminService.name,
-                () -> new Service(
-                        AdminService.description,
-                        AdminServicePowerApiHandlerFactory.create(
-                                new AdminGrpcService(
-                                        apis.admin(),
-                                        apis.clusterAdmin(),
-                                        apis.stopCheck(),
-                                        apis.recovery(),
-                                        apis.stalledWrites()),
-                                errors,
-                                system)));
-        services.put(
-                SchedulerService.name,
-                () -> new Service(
-                        SchedulerService.description,
-                        SchedulerServicePowerApiHandlerFactory.create(
-                                new SchedulerGrpcService(apis.scheduler(), accounts), errors, system)));
-        services.put(
-                RouteService.name,
-                () -> new Service(
-                        RouteService.description,
-                        RouteServicePowerApiHandlerFactory.create(
-                                new RouteGrpcService(apis.routes()), errors, system)));
-        services.put(
-                SchemaService.name,
-                () -> new Service(
-                        SchemaService.description,
-                        SchemaServicePowerApiHandlerFactory.create(
-                                new SchemaGrpcService(apis.schemas()), errors, system)));
-        services.put(
-                BackupService.name,
-                () -> new Service(
-                        BackupService.description,
-                        BackupServicePowerApiHandlerFactory.create(new BackupGrpcService(apis), errors, system)));
-        services.put(
-                StandbyService.name,
-                () -> new Service(
-                        StandbyService.description,
-                        StandbyServicePowerApiHandlerFactory.create(
-                                new StandbyGrpcService(apis.standby()), errors, system)));
-        services.put(
-                QueueService.name,
-                () -> new Service(
-                        QueueService.description,
-                        QueueServicePowerApiHandlerFactory.create(
-                                new QueueGrpcService(apis.queues(), accounts), errors, system)));
-        services.put(
-                TraceService.name,
-                () -> new Service(
-                        TraceService.description,
-                        TraceServicePowerApiHandlerFactory.create(
-                                new TraceGrpcService(apis.traces()), errors, system)));
-        services.put(
-                GroupService.name,
-                () -> new Service(
-                        GroupService.description,
-                        GroupServicePowerApiHandlerFactory.create(
-                                new GroupGrpcService(apis.groups(), consume, accounts), errors, system)));
-        services.put(
-                TransactionService.name,
-                () -> new Service(
-                        TransactionService.description,
-                        TransactionServicePowerApiHandlerFactory.create(
-                                new TransactionGrpcService(apis.transactions()), errors, system)));
-        services.put(
-                SecurityService.name,
-                () -> new Service(
-                        SecurityService.description,
-                        SecurityServicePowerApiHandlerFactory.create(
-                                new SecurityGrpcService(apis.security(), apis.usage()), errors, system)));
-        return services;
+    private GeneratedServices.Service service(String name) {
+        Stream<GrpcHandler> bound = RpcTable.of(name, apis).stream().map(GrpcHandler::of);
+        return services.create(
+                name, Stream.concat(bound, recordRpcs.of(name).stream()).toList());
     }
 
-    private static List<ServiceDescriptor> descriptorsOf(Map<String, Supplier<Service>> services) {
+    private List<ServiceDescriptor> descriptors() {
         return Stream.concat(
-                        services.values().stream()
-                                .map(service -> descriptorOf(service.get().description())),
+                        RpcTable.SERVICES.stream().map(name -> service(name).descriptor()),
                         Stream.of(HealthGrpcService.descriptor()))
                 .toList();
     }
@@ -255,16 +124,21 @@ public final class GrpcServer implements ClientProtocol {
                 SystemMaterializer.get(system).materializer());
     }
 
-    private List<GrpcMethod> methodsOf(Service service) {
-        AliasingSerializer.installFor(service.description().name());
-        Function<HttpRequest, CompletionStage<HttpResponse>> filtered = clusterIdFilter.around(service.handler());
-        return descriptorOf(service.description()).getMethods().stream()
-                .map(method -> methodOf(method, filtered))
+    private List<GrpcMethod> methodsOf(String name) {
+        AliasingSerializer.installFor(name);
+        GeneratedServices.Service service = service(name);
+        Function<HttpRequest, CompletionStage<HttpResponse>> filtered = clusterIdFilter.around(service.server());
+        List<String> withRecords =
+                recordRpcs.of(name).stream().map(GrpcHandler::rpcName).toList();
+        return service.descriptor().getMethods().stream()
+                .map(method -> methodOf(method, withRecords.contains(method.getName()), filtered))
                 .toList();
     }
 
-    private GrpcMethod methodOf(MethodDescriptor method, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {
-        boolean carriesRecords = RECORD_METHODS.contains(method.getName());
+    private GrpcMethod methodOf(
+            MethodDescriptor method,
+            boolean carriesRecords,
+            Function<HttpRequest, CompletionStage<HttpResponse>> handler) {
         return GrpcMethod.of(method, carriesRecords, (request, caller, memory, callEnded) -> {
             HttpRequest identified =
                     CallContexts.attach(request, withClientId(request, withRoleVersion(request, caller)), callEnded);
@@ -277,13 +151,6 @@ public final class GrpcServer implements ClientProtocol {
                         .thenApply(response -> response.addAttribute(FileResponses.KEY, files));
             });
         });
-    }
-
-    private static ServiceDescriptor descriptorOf(ServiceDescription service) {
-        return service.descriptor().getServices().stream()
-                .filter(candidate -> candidate.getFullName().equals(service.name()))
-                .findAny()
-                .orElseThrow();
     }
 
     @Override
@@ -315,10 +182,10 @@ public final class GrpcServer implements ClientProtocol {
     @Override
     public CompletionStage<Void> drain() {
         CompletionStage<Void> drained = transport.drain();
-        receive.stop();
-        messages.stop();
+        apis.queues().streams().stop();
+        recordRpcs.stop();
         health.stop();
-        return drained.runAfterBoth(consume.stop(), () -> {});
+        return drained.runAfterBoth(apis.consume().stop(), () -> {});
     }
 
     public CapacityUsage usage() {

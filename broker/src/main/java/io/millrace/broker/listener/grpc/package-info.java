@@ -3,7 +3,7 @@
  * {@code transport} receives the messages and enforces the limits of HTTP/2.
  *
  * <pre>
- *  transport ──▶ ClusterIdFilter ──▶ Akka gRPC's generated handler ──▶ *GrpcService ──▶ requests
+ *  transport ──▶ ClusterIdFilter ──▶ Akka gRPC's generated server ──▶ RpcTable or RecordRpcs ──▶ requests
  * </pre>
  *
  * <p>An expected failure is an {@code ApiError}, which {@code GrpcErrors} converts to a status and trailers. Any other

@@ -11,7 +11,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
@@ -80,14 +79,6 @@ record HttpEndpoint(
     /** Returns a copy that documents this record as its response. */
     HttpEndpoint returning(Class<?> type) {
         return new HttpEndpoint(method, path, isChange, rpc, Optional.of(type), handler);
-    }
-
-    /** Returns a copy that first runs a check, which throws to reject the caller. */
-    HttpEndpoint guardedBy(Consumer<RequestContext> check) {
-        return new HttpEndpoint(method, path, isChange, rpc, responseType, request -> {
-            check.accept(request.caller());
-            return handler.handle(request);
-        });
     }
 
     /** Returns the path parameters, or empty if the path does not match. */

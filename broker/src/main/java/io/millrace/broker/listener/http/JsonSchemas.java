@@ -10,6 +10,7 @@ import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Internal;
 import com.google.protobuf.Message;
+import io.millrace.protocol.protobuf.JsonForm;
 import java.lang.reflect.Method;
 import java.time.Instant;
 import java.util.Arrays;
@@ -162,7 +163,7 @@ final class JsonSchemas {
         ObjectNode asBase64 = type("string")
                 .put("contentEncoding", "base64")
                 .put("description", "Replaces " + name + " if the content is not text.");
-        object.withObjectProperty("properties").<ObjectNode>set(name, asText).set(name + ProtoJson.BASE64, asBase64);
+        object.withObjectProperty("properties").<ObjectNode>set(name, asText).set(name + JsonForm.BASE64, asBase64);
     }
 
     private static ObjectNode enumOf(List<?> constants) {

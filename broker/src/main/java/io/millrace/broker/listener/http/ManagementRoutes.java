@@ -63,7 +63,7 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
         all.addAll(ProcessEndpoints.endpoints(components.apis()));
         all.addAll(components.sessions().endpoints());
         all.addAll(RecordEndpoints.endpoints(components.apis()));
-        all.addAll(RpcEndpoints.endpoints(components.apis()));
+        all.addAll(Transcoder.endpoints(components.apis()));
         all.add(new OpenApiDocument(all).endpoint());
         return List.copyOf(all);
     }

@@ -5,25 +5,21 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.JsonSerializer;
 import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.Descriptor;
-import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.InvalidProtocolBufferException;
-import com.google.protobuf.MapEntry;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import io.millrace.common.net.ClientText;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.RequestError;
+import io.millrace.protocol.protobuf.JsonForm;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
@@ -34,10 +30,9 @@ import org.jspecify.annotations.Nullable;
  * not follow them: it prints 64-bit integers as strings and omits unset fields.
  *
  * <p>A field of the type {@code bytes} is text in JSON. Other content is Base64, under the field's name with the suffix
- * {@value #BASE64}. Protobuf's own mapping would decode a text such as "shipped" as Base64.
+ * {@value JsonForm#BASE64}. Protobuf's own mapping would decode a text such as "shipped" as Base64.
  */
 final class ProtoJson {
-    static final String BASE64 = "Base64";
 
     private static final Pattern UNDERSCORE = Pattern.compile("_(.)");
 
@@ -50,7 +45,7 @@ final class ProtoJson {
     static final class Serializer extends JsonSerializer<Message> {
         @Override
         public void serialize(Message message, JsonGenerator out, SerializerProvider provider) throws IOException {
-            provider.defaultSerializeValue(fields(message), out);
+            provider.defaultSerializeValue(JsonForm.of(message), out);
         }
     }
 
@@ -120,9 +115,10 @@ final class ProtoJson {
 
     private static void encodeBytes(ObjectNode object, String name) {
         String text = removeString(object, name);
-        String base64 = removeString(object, name + BASE64);
+        String base64 = removeString(object, name + JsonForm.BASE64);
         if (text != null && base64 != null) {
-            throw new RequestError.InvalidRequest("body", "has both " + name + " and " + name + BASE64 + "; send one")
+            throw new RequestError.InvalidRequest(
+                            "body", "has both " + name + " and " + name + JsonForm.BASE64 + "; send one")
                     .asException();
         } else if (text != null) {
             object.put(name, Base64.getEncoder().encodeToString(text.getBytes(StandardCharsets.UTF_8)));
@@ -158,62 +154,11 @@ final class ProtoJson {
         }
     }
 
-    /** Returns all fields as values that Jackson can write. An unset optional field becomes null. */
-    private static Map<String, Object> fields(Message message) {
-        Map<String, Object> fields = new LinkedHashMap<>();
-        for (FieldDescriptor field : message.getDescriptorForType().getFields()) {
-            Object value = message.getField(field);
-            if (field.isMapField()) {
-                fields.put(field.getJsonName(), map((List<?>) value));
-            } else if (field.hasPresence() && !message.hasField(field)) {
-                fields.put(field.getJsonName(), Optional.empty());
-            } else if (value instanceof ByteString bytes && isText(bytes)) {
-                fields.put(field.getJsonName(), bytes.toStringUtf8());
-            } else if (value instanceof ByteString bytes) {
-                fields.put(field.getJsonName() + BASE64, Base64.getEncoder().encodeToString(bytes.toByteArray()));
-            } else {
-                fields.put(field.getJsonName(), plain(value));
-            }
-        }
-        return fields;
-    }
-
-    /** Control characters other than whitespace indicate a binary format, and would take six bytes each in JSON. */
-    private static boolean isText(ByteString bytes) {
-        for (int i = 0; i < bytes.size(); i++) {
-            byte next = bytes.byteAt(i);
-            if (next >= 0 && next < ' ' && next != '\t' && next != '\n' && next != '\r') {
-                return false;
-            }
-        }
-        return bytes.isValidUtf8();
-    }
-
     /** Returns the data of a gRPC error with its snake_case keys in lowerCamelCase. */
     static Map<String, String> errorData(Map<String, String> data) {
         Map<String, String> renamed = new TreeMap<>();
         data.forEach((key, value) -> renamed.put(
                 UNDERSCORE.matcher(key).replaceAll(match -> match.group(1).toUpperCase(Locale.ROOT)), value));
         return renamed;
-    }
-
-    private static Map<String, Object> map(List<?> entries) {
-        Map<String, Object> map = new TreeMap<>();
-        for (Object element : entries) {
-            MapEntry<?, ?> entry = (MapEntry<?, ?>) element;
-            map.put(entry.getKey().toString(), plain(entry.getValue()));
-        }
-        return map;
-    }
-
-    private static Object plain(Object value) {
-        if (value instanceof Message message) {
-            return fields(message);
-        } else if (value instanceof List<?> list) {
-            return list.stream().map(ProtoJson::plain).toList();
-        } else if (value instanceof EnumValueDescriptor constant) {
-            return constant.getName();
-        }
-        return value;
     }
 }

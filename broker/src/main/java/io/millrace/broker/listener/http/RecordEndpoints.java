@@ -12,6 +12,8 @@ import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.Record;
+import io.millrace.protocol.v1.ScheduledMessage;
+import io.millrace.protocol.v1.SchedulerServiceGrpc;
 import io.millrace.requests.Apis;
 import io.millrace.requests.fetch.FetchApi;
 import io.millrace.requests.memory.OutboundResponse;
@@ -57,6 +59,12 @@ final class RecordEndpoints {
                         Fetched.class,
                         (request, caller) -> charged(
                                 apis, caller, account -> fetch(apis.fetch(), request.toBuilder(), caller, account))),
+                Transcoder.endpoint(
+                        SchedulerServiceGrpc.getDescribeScheduledMessageMethod(),
+                        ScheduledMessage.class,
+                        (request, caller) -> apis.scheduler()
+                                .describe(request.getId(), caller)
+                                .thenApply(Json::ok)),
                 HttpEndpoint.query("/api/v1/actions/decode-payloads", request -> apis.schemas()
                                 .decodePayloads(
                                         Json.read(request.body(), PayloadDecoder.Request.class), request.caller())

@@ -7,10 +7,14 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.grpc.MethodDescriptor;
 import io.grpc.protobuf.ProtoMethodDescriptorSupplier;
+import io.millrace.broker.listener.rpc.RpcBinding;
+import io.millrace.broker.listener.rpc.RpcTable;
 import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.Http;
 import io.millrace.protocol.v1.HttpBinding;
+import io.millrace.requests.Apis;
 import io.millrace.requests.request.RequestContext;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
@@ -20,12 +24,20 @@ import java.util.function.BiFunction;
 final class Transcoder {
     private Transcoder() {}
 
-    /** Creates an endpoint that calls the API with the request message, and returns the response message as JSON. */
-    static <Q extends Message, R extends Message> HttpEndpoint rpc(
-            MethodDescriptor<Q, R> method, BiFunction<Q, RequestContext, CompletionStage<R>> api) {
-        return endpoint(method, prototype(method.getResponseMarshaller()).getClass(), (request, caller) -> api.apply(
-                        request, caller)
-                .thenApply(Json::ok));
+    /** Returns the endpoint of each RPC in the {@link RpcTable} that has an {@code http} option. */
+    static List<HttpEndpoint> endpoints(Apis apis) {
+        return RpcTable.SERVICES.stream()
+                .flatMap(service -> RpcTable.of(service, apis).stream())
+                .filter(binding -> descriptorOf(binding.method()).getOptions().hasExtension(Http.http))
+                .map(Transcoder::endpoint)
+                .toList();
+    }
+
+    private static <Q extends Message, R extends Message> HttpEndpoint endpoint(RpcBinding<Q, R> binding) {
+        Class<?> responseType =
+                prototype(binding.method().getResponseMarshaller()).getClass();
+        return endpoint(
+                binding.method(), responseType, binding.handler().andThen(response -> response.thenApply(Json::ok)));
     }
 
     /** Creates an endpoint whose handler builds the response itself, with a body of the given type. */
@@ -33,8 +45,7 @@ final class Transcoder {
             MethodDescriptor<Q, ?> method,
             Class<?> responseType,
             BiFunction<Q, RequestContext, CompletionStage<HttpResponse>> handler) {
-        var schema = (ProtoMethodDescriptorSupplier) Objects.requireNonNull(method.getSchemaDescriptor());
-        Descriptors.MethodDescriptor rpc = schema.getMethodDescriptor();
+        Descriptors.MethodDescriptor rpc = descriptorOf(method);
         if (!rpc.getOptions().hasExtension(Http.http)) {
             throw new IllegalArgumentException(rpc.getFullName() + " has no http option");
         }
@@ -43,7 +54,7 @@ final class Transcoder {
         return new HttpEndpoint(
                 binding.hasPost() ? HttpMethods.POST : HttpMethods.GET,
                 binding.hasPost() ? binding.getPost() : binding.getGet(),
-                binding.hasPost() && !binding.getReadOnly(),
+                !method.isSafe(),
                 Optional.of(rpc),
                 Optional.of(responseType),
                 http -> handler.apply(request(empty, binding, http), http.caller()));
@@ -51,7 +62,8 @@ final class Transcoder {
 
     @SuppressWarnings("unchecked") // A message's builder builds the same message type.
     private static <Q extends Message> Q request(Q empty, HttpBinding binding, HttpEndpoint.Request http) {
-        Message.Builder request = (binding.hasPost() ? ProtoJson.parse(empty, http.body()) : empty).toBuilder();
+        String json = binding.hasPost() ? http.body() : "{" + binding.getFixedFields() + "}";
+        Message.Builder request = ProtoJson.parse(empty, json).toBuilder();
         for (int i = 0; i < binding.getPathFieldsCount(); i++) {
             FieldDescriptor field = empty.getDescriptorForType().findFieldByName(binding.getPathFields(i));
             request.setField(field, valueOf(field, http.parameter(i)));
@@ -66,6 +78,11 @@ final class Transcoder {
             throw new RequestError.InvalidRequest(field.getName(), "must be a number").asException();
         }
         return Integer.valueOf(parameter);
+    }
+
+    private static Descriptors.MethodDescriptor descriptorOf(MethodDescriptor<?, ?> method) {
+        return ((ProtoMethodDescriptorSupplier) Objects.requireNonNull(method.getSchemaDescriptor()))
+                .getMethodDescriptor();
     }
 
     private static <M> M prototype(MethodDescriptor.Marshaller<M> marshaller) {

@@ -171,6 +171,14 @@ public final class RetryingCaller implements AutoCloseable {
         return attempts.result;
     }
 
+    /**
+     * Sends a request to any broker. The method's {@code idempotency_level} decides whether the request is repeated after
+     * an unknown outcome.
+     */
+    public <ReqT, RespT> CompletableFuture<RespT> send(MethodDescriptor<ReqT, RespT> method, ReqT message) {
+        return method.isSafe() ? read(method, message) : change(method, message, method.isIdempotent());
+    }
+
     /** Sends a read-only request to any broker, with retries and the client's default timeouts. */
     public <ReqT, RespT> CompletableFuture<RespT> read(MethodDescriptor<ReqT, RespT> method, ReqT message) {
         return call(new Request<>(

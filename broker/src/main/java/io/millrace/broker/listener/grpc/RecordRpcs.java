@@ -1,5 +1,9 @@
 package io.millrace.broker.listener.grpc;
 
+import static io.millrace.broker.listener.grpc.GrpcHandler.bidirectionalStream;
+import static io.millrace.broker.listener.grpc.GrpcHandler.serverStream;
+import static io.millrace.broker.listener.grpc.GrpcHandler.unary;
+
 import akka.NotUsed;
 import akka.grpc.javadsl.Metadata;
 import akka.japi.Pair;
@@ -8,19 +12,14 @@ import akka.stream.SharedKillSwitch;
 import akka.stream.javadsl.Source;
 import io.millrace.broker.listener.grpc.transport.FileResponses;
 import io.millrace.node.error.ClusterError;
-import io.millrace.protocol.v1.FetchRequest;
-import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamRequest;
 import io.millrace.protocol.v1.FetchStreamResponse;
-import io.millrace.protocol.v1.InitProducerRequest;
-import io.millrace.protocol.v1.InitProducerResponse;
-import io.millrace.protocol.v1.ListOffsetsRequest;
-import io.millrace.protocol.v1.ListOffsetsResponse;
-import io.millrace.protocol.v1.MessageServicePowerApi;
-import io.millrace.protocol.v1.ProduceRequest;
-import io.millrace.protocol.v1.ProduceResponse;
+import io.millrace.protocol.v1.GroupServiceGrpc;
+import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceStreamRequest;
 import io.millrace.protocol.v1.ProduceStreamResponse;
+import io.millrace.protocol.v1.QueueServiceGrpc;
+import io.millrace.protocol.v1.SchedulerServiceGrpc;
 import io.millrace.protocol.v1.SubscribeRequest;
 import io.millrace.protocol.v1.SubscribeResponse;
 import io.millrace.requests.Apis;
@@ -30,22 +29,26 @@ import io.millrace.requests.memory.OutboundResponse;
 import io.millrace.requests.memory.RequestBudget;
 import io.millrace.requests.memory.ResponseBacklog;
 import io.millrace.requests.produce.ProduceApi;
-import io.millrace.requests.produce.ProducerIdApi;
 import io.millrace.requests.produce.WriteContext;
 import io.millrace.requests.request.AccessControl;
+import io.millrace.requests.scheduler.SchedulerApi;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** The gRPC codec for {@link ProduceApi} and {@link FetchApi}. */
-final class MessageGrpcService implements MessageServicePowerApi {
+/**
+ * The gRPC handlers of the RPCs that carry records. Each call has an account in the response memory. All other RPCs are
+ * in {@code RpcTable}.
+ */
+final class RecordRpcs {
     /** The approximate heap size of a fetch in progress, apart from what the partition gateway charges. */
     private static final int FETCH_BYTES = 1_536;
 
     /** The approximate heap size of one partition of a fetch in progress. */
     private static final int FETCH_PARTITION_BYTES = 256;
 
+    private final Apis apis;
     private final ProduceApi produceApi;
-    private final ProducerIdApi producerIds;
     private final FetchApi fetchApi;
     private final CallMemoryRegistry accounts;
     private final RequestBudget budget;
@@ -54,14 +57,59 @@ final class MessageGrpcService implements MessageServicePowerApi {
     private final SharedKillSwitch stopping = KillSwitches.shared("streams");
     private final SharedKillSwitch stoppingReads = KillSwitches.shared("subscriptions");
 
-    MessageGrpcService(Apis apis, CallMemoryRegistry accounts, RequestBudget budget, int inFlightRequestsMax) {
+    RecordRpcs(Apis apis, CallMemoryRegistry accounts, RequestBudget budget, int inFlightRequestsMax) {
+        this.apis = apis;
         this.budget = budget;
         this.access = apis.access();
         this.produceApi = apis.produce();
-        this.producerIds = apis.producerIds();
         this.fetchApi = apis.fetch();
         this.accounts = accounts;
         this.inFlightRequestsMax = inFlightRequestsMax;
+    }
+
+    /** Returns the handlers that belong to the service with this full name. */
+    List<GrpcHandler> of(String service) {
+        return switch (service) {
+            case MessageServiceGrpc.SERVICE_NAME -> messageService();
+            case GroupServiceGrpc.SERVICE_NAME ->
+                List.of(bidirectionalStream(GroupServiceGrpc.getConsumeMethod(), (requests, call) -> apis.consume()
+                        .consume(requests, CallContexts.of(call), accounts.accountOf(call), accounts.backlogOf(call))));
+            case QueueServiceGrpc.SERVICE_NAME ->
+                List.of(bidirectionalStream(QueueServiceGrpc.getReceiveMethod(), (requests, call) -> apis.queues()
+                        .streams()
+                        .receive(requests, CallContexts.of(call), accounts.accountOf(call), accounts.backlogOf(call))));
+            case SchedulerServiceGrpc.SERVICE_NAME -> schedulerService(apis.scheduler());
+            default -> List.of();
+        };
+    }
+
+    private List<GrpcHandler> messageService() {
+        return List.of(
+                unary(
+                        MessageServiceGrpc.getProduceMethod(),
+                        (request, call) -> produceApi.produce(request, writes(call))),
+                unary(MessageServiceGrpc.getFetchMethod(), (request, call) -> fetchApi.fetch(request, reads(call))),
+                bidirectionalStream(MessageServiceGrpc.getProduceStreamMethod(), this::produceStream),
+                bidirectionalStream(MessageServiceGrpc.getFetchStreamMethod(), this::fetchStream),
+                serverStream(MessageServiceGrpc.getSubscribeMethod(), this::subscribe));
+    }
+
+    private List<GrpcHandler> schedulerService(SchedulerApi api) {
+        return List.of(
+                unary(
+                        SchedulerServiceGrpc.getScheduleMessagesMethod(),
+                        (request, call) -> api.scheduleMessages(request, CallContexts.of(call))),
+                unary(
+                        SchedulerServiceGrpc.getPrepareMessageMethod(),
+                        (request, call) -> api.prepareMessage(request, CallContexts.of(call))),
+                unary(
+                        SchedulerServiceGrpc.getDescribeScheduledMessageMethod(),
+                        (request, call) ->
+                                api.describeScheduledMessage(request, CallContexts.of(call), accounts.accountOf(call))),
+                unary(
+                        SchedulerServiceGrpc.getPollMessageChecksMethod(),
+                        (request, call) ->
+                                api.pollMessageChecks(request, CallContexts.of(call), accounts.accountOf(call))));
     }
 
     /**
@@ -81,14 +129,8 @@ final class MessageGrpcService implements MessageServicePowerApi {
         return fetchApi.open(CallContexts.of(metadata), accounts.accountOf(metadata));
     }
 
-    @Override
-    public CompletionStage<ProduceResponse> produce(ProduceRequest request, Metadata metadata) {
-        return produceApi.produce(request, writes(metadata));
-    }
-
     /** Dispatches requests sequentially. Responses are sent in completion order. */
-    @Override
-    public Source<ProduceStreamResponse, NotUsed> produceStream(
+    private Source<ProduceStreamResponse, NotUsed> produceStream(
             Source<ProduceStreamRequest, NotUsed> requests, Metadata metadata) {
         WriteContext context = writes(metadata);
         ResponseBacklog backlog = accounts.backlogOf(metadata);
@@ -100,19 +142,8 @@ final class MessageGrpcService implements MessageServicePowerApi {
                 .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, context::close));
     }
 
-    @Override
-    public CompletionStage<InitProducerResponse> initProducer(InitProducerRequest request, Metadata metadata) {
-        return producerIds.initProducer(request, CallContexts.of(metadata));
-    }
-
-    @Override
-    public CompletionStage<FetchResponse> fetch(FetchRequest request, Metadata metadata) {
-        return fetchApi.fetch(request, reads(metadata));
-    }
-
     /** Dispatches requests sequentially. Responses are sent in completion order. */
-    @Override
-    public Source<FetchStreamResponse, NotUsed> fetchStream(
+    private Source<FetchStreamResponse, NotUsed> fetchStream(
             Source<FetchStreamRequest, NotUsed> requests, Metadata metadata) {
         ReadContext context =
                 fetchApi.open(CallContexts.of(metadata), accounts.accountOf(metadata), /* zeroCopy= */ true);
@@ -147,13 +178,7 @@ final class MessageGrpcService implements MessageServicePowerApi {
         return fetchApi.fetchOne(request, context).whenComplete((response, thrown) -> charge.close());
     }
 
-    @Override
-    public Source<SubscribeResponse, NotUsed> subscribe(SubscribeRequest request, Metadata metadata) {
+    private Source<SubscribeResponse, NotUsed> subscribe(SubscribeRequest request, Metadata metadata) {
         return fetchApi.subscribe(request, reads(metadata)).via(stoppingReads.flow());
-    }
-
-    @Override
-    public CompletionStage<ListOffsetsResponse> listOffsets(ListOffsetsRequest request, Metadata metadata) {
-        return fetchApi.listOffsets(request, CallContexts.of(metadata));
     }
 }
