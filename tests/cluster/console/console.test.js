@@ -310,6 +310,19 @@ test('a group shows its lag, and resets offsets only after a preview', async () 
   assert.equal(committed(), '120');
 });
 
+test('a group shows the client, the host and the partitions of its members', async context => {
+  const group = `members-${RUN}`;
+  const consumer = spawn('grpcurl', ['-H', 'millrace-client-id: billing-3', ...grpcurl('GroupService/Consume')]);
+  context.after(() => consumer.kill());
+  consumer.stdin.write(JSON.stringify({ subscribe: { group, topics: [TOPIC] } }));
+  const { partitions } = grpc('AdminService/DescribeTopic', { name: TOPIC });
+  await follow('Consumer groups');
+  await row(group).locator('.good', { hasText: 'Stable' }).waitFor();
+  await follow(group);
+  await see(/^(127\.0\.0\.1|0:0:0:0:0:0:0:1)$/, row('billing-3'));
+  await see(new RegExp(`^${partitions.length}$`), row('billing-3'));
+});
+
 test('a queue resets its start offsets only after a preview', async () => {
   const group = `idle-${RUN}`;
   const start = () =>
@@ -704,6 +717,24 @@ test('deleting a topic needs its name', async () => {
   await see('Unknown topic');
 });
 
+test('a reassignment appears in the topology and in the operations', async () => {
+  await on(await newPage(), async () => {
+    // A real one would end before the page shows it.
+    const moves = [{ topic: 'quickstart', partition: 0, replicas: [1], target: [2, 3], cause: 'DRAIN' }];
+    const topics = [{ name: 'quickstart', partitions: [{ partition: 0, replicas: [1], leader: 1 }] }];
+    const controller = { inProgress: { count: 1, moves }, controller: { decisions: [] } };
+    const responses = { reassignments: { reassignments: moves }, topics: { topics }, controller };
+    for (const [path, json] of Object.entries(responses)) {
+      await page.route(`**/api/v1/${path}`, route => route.fulfill({ json }));
+    }
+    await open('topology').then(logInAsAdmin);
+    await region('Broker 3').getByLabel('quickstart-0, joining').waitFor();
+    await follow('Operations');
+    await see(/^2, ?3$/, row('quickstart-0'));
+    await page.close();
+  });
+});
+
 test('the topology names a broken link', async () => {
   await on(await newPage(), async () => {
     await open('', 1).then(logInAsAdmin).then(() => see('3 of 3'));
@@ -711,7 +742,7 @@ test('the topology names a broken link', async () => {
     const status = await page.waitForResponse('**/api/v1/status').then(response => response.json());
     const affected = [{ subject: 'link between brokers 1 and 2', detail: 'its traffic is relayed by broker 3' }];
     await follow('Topology');
-    status.brokers[0].health.problems.push({ problem: 'LINK_DOWN', severity: 'WARNING', count: 1, affected });
+    status.brokers[0].health.problems.push({ name: 'LINK_DOWN', severity: 'WARNING', count: 1, affected });
     await page.route('**/api/v1/status', route => route.fulfill({ json: status }));
     await see('The link between brokers 1 and 2 is down');
     await page.close();
@@ -736,6 +767,8 @@ test('the topology follows the loss of a broker', async () => {
   await see('Down', row('Broker 1'));
   await follow('Broker 1');
   await see('Broker 1 did not respond');
+  await open('topics/__groups/partitions/0');
+  await see('No response', row('Broker 1'));
   await onFirstBroker.getByRole('link', { name: 'broker 2' }).waitFor();
   await click('Log out');
   await see('Log in');

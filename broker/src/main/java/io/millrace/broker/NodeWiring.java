@@ -39,7 +39,7 @@ import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.node.replicas.LocalReplicaHost;
 import io.millrace.node.replicas.ProducerMemoryMonitor;
 import io.millrace.node.replicas.ReassignmentReporter;
-import io.millrace.node.routing.InspectionService;
+import io.millrace.node.routing.InspectionClient;
 import io.millrace.node.routing.LeaderDirectory;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.node.routing.PartitionGateway;
@@ -126,7 +126,7 @@ final class NodeWiring {
     final LocalReplicaHost replicas;
     final ActorRef<LeaderDirectory.Command> leaderDirectory;
     final PartitionGateway gateway;
-    final InspectionService inspection;
+    final InspectionClient inspection;
     final Quotas quotas;
     final StorageMeter storage;
     final ProducerIdManager producerIds;
@@ -397,9 +397,9 @@ final class NodeWiring {
         return tracer;
     }
 
-    private InspectionService startInspection() {
+    private InspectionClient startInspection() {
         ActorSystem<Void> system = context.getSystem();
-        return new InspectionService(
+        return new InspectionClient(
                 leaders,
                 leaderDirectory,
                 context.spawn(

@@ -140,6 +140,8 @@ class BrokerLifecycleTest {
             assertThat(broker.http("/ready").body()).contains("it has not loaded the cluster metadata");
             assertThat(broker.http("/alive").statusCode()).isEqualTo(200);
             assertThat(broker.http("/api/v1/topics").statusCode()).isEqualTo(503);
+            assertThat(broker.http("/api/v1/configuration").statusCode()).isEqualTo(200);
+            assertThat(broker.http("/api/v1/disk").statusCode()).isEqualTo(200);
             try {
                 var unused = ClusterServiceGrpc.newBlockingStub(broker.channel())
                         .withWaitForReady()

@@ -132,6 +132,7 @@ class ManagementTest extends SingleBrokerTestBase {
                 HttpBinding binding = rpc.getOptions().getExtension(Http.http);
                 String operation = binding.hasPost() ? "POST " + binding.getPost() : "GET " + binding.getGet();
                 assertThat(endpoints).contains(operation);
+                binding.getAdditionalBindingsList().forEach(more -> assertThat(endpoints).contains("GET " + more.getGet()));
                 if (!binding.getExample().isEmpty()) {
                     openApi.checkRequest(operation, binding.getExample());
                 }
@@ -197,6 +198,11 @@ class ManagementTest extends SingleBrokerTestBase {
     }
 
     @Test
+    void operationIdsAreUnique() {
+        assertThat(openApi.operationIds()).hasSameSizeAs(openApi.operations()).doesNotHaveDuplicates();
+    }
+
+    @Test
     void everySchemaObjectListsAllFields() {
         assertThat(openApi.openObjects()).isEmpty();
     }
@@ -246,6 +252,9 @@ class ManagementTest extends SingleBrokerTestBase {
         "GET /api/v1/brokers/{broker}/topics, /api/v1/brokers/99/topics, 404, UNKNOWN_BROKER",
         "GET /api/v1/brokers/{broker}/configuration, /api/v1/brokers/x/configuration, 400, INVALID_REQUEST",
         "GET /api/v1/groups/{group}, /api/v1/groups/nope, 404, UNKNOWN_GROUP",
+        "GET /api/v1/brokers/{broker}/configuration, /api/v1/brokers/99/configuration, 404, UNKNOWN_BROKER",
+        "GET /cluster/shards/{entityType}, /cluster/shards/replica-99, 404, UNKNOWN_BROKER",
+        "GET /cluster/shards/{entityType}, /cluster/shards/nope, 400, INVALID_REQUEST",
     })
     void failedGetReturnsErrorReason(String operation, String path, int status, String reason) throws Exception {
         HttpResponse<String> response = broker.http(path);
@@ -516,8 +525,8 @@ class ManagementTest extends SingleBrokerTestBase {
         JsonNode settings = json(broker.http("/api/v1/configuration")).path("settings");
 
         assertThat(origin(settings, "millrace.http.port")).isEqualTo("COMMAND_LINE -Dmillrace.http.port");
-        assertThat(origin(settings, "millrace.compaction.throttle")).isEqualTo("DEFAULT null");
-        assertThat(origin(settings, "millrace.journal.dir")).isEqualTo("DERIVED null");
+        assertThat(origin(settings, "millrace.compaction.throttle")).isEqualTo("DEFAULT ");
+        assertThat(origin(settings, "millrace.journal.dir")).isEqualTo("DERIVED ");
     }
 
     @Test

@@ -51,6 +51,10 @@ public final class OpenApi {
         return Stream.concat(operations, schemas).toList();
     }
 
+    List<String> operationIds() {
+        return specification.path("paths").findValuesAsText("operationId");
+    }
+
     /** A field of bytes has two optional properties, for text and for Base64. */
     private static long countBytesFields(JsonNode schema) {
         return schema.path("properties")
@@ -97,14 +101,6 @@ public final class OpenApi {
                 .path("application/json")
                 .path("schema");
         checkContent(operation + " " + body, schema, body);
-    }
-
-    /** Asserts that the content matches the named schema. */
-    public void checkSchema(String name, String content) throws JsonProcessingException {
-        checkContent(
-                name + " " + content,
-                specification.path("components").path("schemas").path(name),
-                content);
     }
 
     private void checkContent(String context, JsonNode schema, String content) throws JsonProcessingException {

@@ -22,7 +22,7 @@ import io.millrace.node.cluster.controller.ProducerIdManager;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.LiveSettings;
 import io.millrace.node.replicas.BrokerTiering;
-import io.millrace.node.routing.InspectionService;
+import io.millrace.node.routing.InspectionClient;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.security.authentication.Authenticator;
@@ -160,7 +160,7 @@ public record Apis(
             PerOwner<TransactionCoordinatorClient> transactions,
             SchemaCoordinatorClient schemas,
             SchemaResolver schemaResolver,
-            InspectionService inspection,
+            InspectionClient inspection,
             IntPredicate alive,
             IntPredicate suspected,
             BrokerLiveness liveness,
@@ -264,14 +264,12 @@ public record Apis(
         ConsumeApi consume = new ConsumeApi(backend.topics(), groups, fetch, errors);
         InspectionApi inspection = new InspectionApi(
                 access,
-                groups,
+                admin,
                 new InspectionApi.Sources(
-                        backend.metadata(),
                         backend.topics(),
                         backend.leaders(),
                         backend.inspection(),
                         backend.controllerClient(),
-                        backend.groups().as(Owner.NONE)::coordinatorPartition,
                         backend.alive(),
                         backend.disk(),
                         backend.health(),

@@ -2,7 +2,7 @@
 import { get } from './api.js';
 
 export async function loadStatus() {
-  const [cluster, { brokers: reports }, { role }] = await Promise.all([get('brokers'), get('status'), get('standby')]);
+  const [cluster, { brokers: reports }, { role }] = await Promise.all([loadBrokers(), get('status'), get('standby')]);
   const problems = mergeProblems(reports);
   const lags = reports.flatMap(report => report.lags);
   const silent = cluster.brokers.filter(({ id, alive }) => alive && !reports.some(one => one.health.brokerId === id));
@@ -11,9 +11,21 @@ export async function loadStatus() {
   return { ...cluster, reports, problems, lags, silent, health, role };
 }
 
+const address = (host, port) => host.includes(':') && host[0] !== '[' ? `[${host}]:${port}` : `${host}:${port}`;
+
+/** Returns the cluster, with each broker in the flat form that the pages show. */
+async function loadBrokers() {
+  const { brokers, ...cluster } = await get('brokers');
+  const flatten = ({ broker: { id, alive, rack, host, port, httpHost, httpPort }, draining, replicas }) => ({
+    id, alive, replicas, rack: rack || null, state: draining ? 'DRAINING' : 'ACTIVE',
+    client: address(host, port), http: address(httpHost, httpPort),
+  });
+  return { ...cluster, brokers: brokers.map(flatten) };
+}
+
 /** Combines the brokers' reports of each problem, the critical ones first. */
 function mergeProblems(reports) {
-  const byName = Map.groupBy(reports.flatMap(report => report.health.problems), problem => problem.problem);
+  const byName = Map.groupBy(reports.flatMap(report => report.health.problems), problem => problem.name);
   return [...byName.values()]
     .map(same => ({
       ...same[0],

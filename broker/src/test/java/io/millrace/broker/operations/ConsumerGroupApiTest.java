@@ -2,8 +2,13 @@ package io.millrace.broker.operations;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.grpc.Metadata;
 import io.grpc.Status;
+import io.grpc.stub.MetadataUtils;
 import io.millrace.broker.SingleBrokerTestBase;
+import io.millrace.protocol.ClientIdHeader;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitOffsetsResponse;
 import io.millrace.protocol.v1.CommittedOffset;
@@ -362,7 +367,20 @@ class ConsumerGroupApiTest extends SingleBrokerTestBase {
 
         assertThat(broker.http("/api/v1/groups").body()).contains("\"" + group + "\"");
         String page = broker.http("/api/v1/groups/" + group).body();
-        assertThat(page).contains("\"EMPTY\"").contains("\"lag\" : 1").contains("\"" + topic + "\"");
+        assertThat(page).contains("\"GROUP_STATE_EMPTY\"").contains("\"lag\" : 1").contains("\"" + topic + "\"");
         assertThat(broker.http("/api/v1/groups/none-such").statusCode()).isEqualTo(404);
+    }
+
+    @Test
+    void httpShowsTheClientAndTheHostOfAMember() throws Exception {
+        Metadata headers = new Metadata();
+        headers.put(Metadata.Key.of(ClientIdHeader.NAME, Metadata.ASCII_STRING_MARSHALLER), "billing-3");
+        var unused = groups.withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers))
+                .heartbeat(joining("a", newTopic(1)).build());
+
+        JsonNode member = new ObjectMapper().readTree(broker.http("/api/v1/groups/" + group).body()).at("/members/0");
+
+        assertThat(member.path("clientId").asText()).isEqualTo("billing-3");
+        assertThat(member.path("clientHost").asText()).isEqualTo("127.0.0.1");
     }
 }

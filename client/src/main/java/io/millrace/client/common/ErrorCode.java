@@ -62,6 +62,8 @@ public enum ErrorCode {
     COMPRESSION_NOT_ALLOWED(Effect.REFUSED),
     /** No broker with this id is registered. Metadata: {@code broker}. */
     UNKNOWN_BROKER(Effect.REFUSED),
+    /** The broker that the request is about did not respond. Metadata: {@code broker}. */
+    BROKER_UNREACHABLE(Effect.NOT_APPLIED),
     /**
      * The leadership transfer failed, and the current leader remains. Metadata: {@code topic}, {@code partition},
      * {@code broker}, {@code problem}.

@@ -41,7 +41,7 @@ class ClusterGrowthTest {
             cluster.awaitReady(3);
             awaitVoters("1 VOTER", "2 VOTER", "3 VOTER");
             Await.until("the groups topic has three replicas", () -> cluster.page(2, "/api/v1/topics/__groups")
-                    .filter(topic -> topic.path("replicationFactor").asInt() == 3)
+                    .filter(page -> page.at("/topic/replicationFactor").asInt() == 3)
                     .isPresent());
             administer("topic reassign orders --replication-factor 3");
 

@@ -47,7 +47,7 @@ class ConflictingReassignmentsTest {
                     .orElseThrow()
                     .path("inProgress");
             assertThat(inProgress.path("count").asInt()).isEqualTo(1);
-            assertThat(inProgress.at("/moves/0/to/0").asInt()).isEqualTo(4);
+            assertThat(inProgress.at("/moves/0/target/0").asInt()).isEqualTo(4);
             assertThat(inProgress.at("/moves/0/cause").asText()).isEqualTo("REQUESTED");
             for (String command : List.of("drain", "decommission")) {
                 assertThat(succeeds(cluster, "broker", command, "4", "--dry-run"))

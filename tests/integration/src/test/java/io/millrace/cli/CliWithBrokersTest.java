@@ -405,7 +405,7 @@ class CliWithBrokersTest {
         assertThat(convention.violations()).isEmpty();
 
         for (JsonNode topic :
-                List.of(cliJson("topic describe json --json"), JSON.readTree(get(1, "/api/v1/topics/json")))) {
+                List.of(cliJson("topic describe json --json"), JSON.readTree(get(1, "/api/v1/topics/json")).path("topic"))) {
             assertThat(fieldNames(topic)).containsAll(fieldNames(created.path("topic")));
             assertThat(fieldNames(topic.at("/partitions/0")))
                     .containsAll(fieldNames(created.at("/topic/partitions/0")));
@@ -443,7 +443,7 @@ class CliWithBrokersTest {
         for (int broker : List.of(1, 2, 3)) {
             page = Await.until(
                     pointer + " has " + size + " elements on broker " + broker,
-                    () -> JSON.readTree(get(broker, "/api/v1/topics/" + topic)),
+                    () -> JSON.readTree(get(broker, "/api/v1/topics/" + topic)).path("topic"),
                     seen -> seen.at(pointer).size() == size);
         }
         return page;

@@ -21,6 +21,19 @@ public sealed interface ClusterError extends ApiError {
         }
     }
 
+    @SerialName("broker-unreachable")
+    record BrokerUnreachable(int broker) implements ClusterError {
+        @Override
+        public ErrorDescription describe() {
+            return error(
+                            Code.UNAVAILABLE,
+                            ErrorReason.BROKER_UNREACHABLE,
+                            "broker " + broker + " did not respond; check that it is running")
+                    .with("broker", broker)
+                    .retry(RetryClass.AFTER_STARTUP);
+        }
+    }
+
     /**
      * The leadership transfer failed.
      *

@@ -137,7 +137,7 @@ class ReplicaInspectorTest {
         BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
         Set<Tenant> tenants = ConcurrentHashMap.newKeySet();
         var service =
-                new InspectionService(new LeaderView(), KIT.system().deadLetters(), inspector, behavior -> {}, task -> {
+                new InspectionClient(new LeaderView(), KIT.system().deadLetters(), inspector, behavior -> {}, task -> {
                     tenants.add(Tenant.current());
                     tasks.add(task);
                 });

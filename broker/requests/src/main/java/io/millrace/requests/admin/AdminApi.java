@@ -18,7 +18,7 @@ import io.millrace.node.error.RequestError;
 import io.millrace.node.error.SecurityError;
 import io.millrace.node.error.TopicError;
 import io.millrace.node.replicas.BrokerTiering;
-import io.millrace.node.routing.InspectionService;
+import io.millrace.node.routing.InspectionClient;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.replica.api.RemoteStatus;
@@ -90,7 +90,7 @@ public final class AdminApi {
     private final MetadataReader metadataReader;
     private final ControllerClient controllerClient;
     private final LeaderView leaders;
-    private final InspectionService inspection;
+    private final InspectionClient inspection;
     private final RequestTimeouts timeouts;
     private final LiveSettings settings;
     private final RecordDeletion recordDeletion;
@@ -106,7 +106,7 @@ public final class AdminApi {
             ControllerClient controllerClient,
             TopicMemory topicMemory,
             LeaderView leaders,
-            InspectionService inspection,
+            InspectionClient inspection,
             RequestTimeouts timeouts,
             LiveSettings settings,
             BrokerTiering tiering,
@@ -619,14 +619,7 @@ public final class AdminApi {
                     .setSizeBytes(status.sizeBytes());
             RemoteStatus remote = status.remote();
             if (remote != null) {
-                state.getRemoteBuilder()
-                        .setLocalStartOffset(remote.localStartOffset())
-                        .setUploadedEndOffset(remote.uploadedEndOffset())
-                        .setSizeBytes(remote.remoteBytes())
-                        .setPendingBytes(remote.pendingBytes())
-                        .setUncopiedOffsets(remote.uncopiedOffsets())
-                        .setUploadLagMillis(remote.lagMillis())
-                        .setProblem(Objects.requireNonNullElse(remote.problem(), ""));
+                state.setRemote(MetadataConversions.remoteLog(remote));
             }
             leaders.leaderOf(key).ifPresent(known -> state.addAllInSyncReplicas(known.inSync()));
         });

@@ -60,6 +60,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.IntPredicate;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
@@ -258,20 +259,6 @@ public final class ClusterAdminApi {
     }
 
     /**
-     * Returns this broker's effective settings, and the dynamic settings of all brokers. Requires
-     * {@code DESCRIBE_CONFIGS} on the cluster.
-     */
-    public CompletionStage<DescribeBrokerConfigResponse> describeBrokerConfig(
-            DescribeBrokerConfigRequest request, RequestContext context) {
-        access.require(context, Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
-        BrokerSettings now = settings.get();
-        return CompletableFuture.completedFuture(ConfigConversions.describe(
-                now.brokerId(),
-                ConfiguredValue.allOf(now.akka()),
-                topics.metadata().brokerSettings()));
-    }
-
-    /**
      * Returns the names of the dynamic settings of one broker, or of those for all brokers. Requires
      * {@code DESCRIBE_CONFIGS} on the cluster.
      */
@@ -283,8 +270,19 @@ public final class ClusterAdminApi {
     /** Lists the registered brokers, with their replica and leader counts and the reason why a drain is blocked. */
     public CompletionStage<ListBrokersResponse> listBrokers(ListBrokersRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        return CompletableFuture.completedFuture(ReassignmentConversions.brokers(
-                topics.metadata(), leaders, alive, access.visibleTopics(context), context.listener()));
+        ClusterMetadata known = topics.metadata();
+        ListBrokersResponse.Builder response = ReassignmentConversions.brokers(known, leaders, alive, context.listener())
+                .setBrokerId(settings.get().brokerId());
+        known.clusterId().ifPresent(response::setClusterId);
+        known.controllerId().ifPresent(response::setControllerId);
+        if (!request.getOmitBlockedReasons()) {
+            DrainBlockers blockers = new DrainBlockers(
+                    known, leaders, known.brokers().keySet().stream().filter(alive::test).collect(Collectors.toSet()));
+            for (var broker : response.getBrokersBuilderList()) {
+                blockers.of(broker.getBroker().getId(), access.visibleTopics(context)).ifPresent(broker::setBlockedReason);
+            }
+        }
+        return CompletableFuture.completedFuture(response.build());
     }
 
     /** Returns the cluster's feature level, and the range of levels that each broker supports. */

@@ -109,19 +109,22 @@ public final class ClusterApi {
                 .setDiskFreeBytes(disk.state().freeBytes())
                 .setDiskReserveBytes(reserve.bytes())
                 .setVersion(Version.TEXT);
-        for (HealthReport.Group group : report.problems()) {
-            Problem.Builder problem = response.addProblemsBuilder()
-                    .setName(group.problem().name())
-                    .setSeverity(
-                            GetHealthResponse.Status.valueOf(group.severity().name()))
-                    .setCount(group.count())
-                    .setSinceMillis(group.since().toEpochMilli())
-                    .setRemedy(group.remedy());
-            group.affected().forEach(one -> problem.addAffectedBuilder()
-                    .setSubject(one.subject())
-                    .setDetail(one.detail())
-                    .setSinceMillis(one.since().toEpochMilli()));
-        }
+        report.problems().forEach(group -> response.addProblems(problem(group)));
         return response.build();
+    }
+
+    /** Converts one problem of a health report to its message. */
+    public static Problem problem(HealthReport.Group group) {
+        Problem.Builder problem = Problem.newBuilder()
+                .setName(group.problem().name())
+                .setSeverity(GetHealthResponse.Status.valueOf(group.severity().name()))
+                .setCount(group.count())
+                .setSinceMillis(group.since().toEpochMilli())
+                .setRemedy(group.remedy());
+        group.affected().forEach(one -> problem.addAffectedBuilder()
+                .setSubject(one.subject())
+                .setDetail(one.detail())
+                .setSinceMillis(one.since().toEpochMilli()));
+        return problem.build();
     }
 }

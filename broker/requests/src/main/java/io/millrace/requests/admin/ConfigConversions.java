@@ -14,7 +14,7 @@ import java.util.OptionalInt;
 import java.util.stream.Collectors;
 
 /** Conversions between broker settings and their protobuf messages. */
-final class ConfigConversions {
+public final class ConfigConversions {
     private ConfigConversions() {}
 
     static OptionalInt broker(AlterBrokerConfigRequest request) {
@@ -32,7 +32,7 @@ final class ConfigConversions {
         return request.getResetSettingsList().stream().map(LiveSettings::keyOf).toList();
     }
 
-    static DescribeBrokerConfigResponse describe(
+    public static DescribeBrokerConfigResponse describe(
             int broker, List<ConfiguredValue> settings, DynamicSettings overrides) {
         DescribeBrokerConfigResponse.Builder response =
                 DescribeBrokerConfigResponse.newBuilder().setBrokerId(broker);

@@ -11,6 +11,7 @@ import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.node.routing.ActiveReassignment;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.v1.Broker;
 import io.millrace.protocol.v1.ListBrokersResponse;
 import io.millrace.protocol.v1.ListReassignmentsResponse;
 import io.millrace.protocol.v1.Move;
@@ -28,7 +29,7 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /** Conversions from replica placement and reassignments to protobuf messages. */
-final class ReassignmentConversions {
+public final class ReassignmentConversions {
     private ReassignmentConversions() {}
 
     static ReassignmentPlan plan(ControllerReply.ReassignmentsPlanned plan) {
@@ -81,7 +82,8 @@ final class ReassignmentConversions {
                 .build();
     }
 
-    static ListReassignmentsResponse reassignments(
+    /** Returns the reassignments in progress in the visible topics, sorted by topic and partition. */
+    public static ListReassignmentsResponse reassignments(
             ClusterMetadata metadata, LeaderView leaders, Predicate<String> visibleTopics) {
         ListReassignmentsResponse.Builder response = ListReassignmentsResponse.newBuilder();
         ActiveReassignment.all(metadata, leaders).stream()
@@ -106,11 +108,10 @@ final class ReassignmentConversions {
         };
     }
 
-    static ListBrokersResponse brokers(
+    static ListBrokersResponse.Builder brokers(
             ClusterMetadata metadata,
             LeaderView leaders,
             IntPredicate alive,
-            Predicate<String> visibleTopics,
             String listener) {
         Map<Integer, Integer> replicas = new HashMap<>();
         Map<Integer, Integer> led = new HashMap<>();
@@ -133,15 +134,13 @@ final class ReassignmentConversions {
                         .ifPresent(leader -> leader.broker().ifPresent(broker -> led.merge(broker, 1, Integer::sum)));
             }
         }
-        DrainBlockers blockers = new DrainBlockers(
-                metadata,
-                leaders,
-                metadata.brokers().keySet().stream().filter(alive::test).collect(Collectors.toSet()));
         ListBrokersResponse.Builder response = ListBrokersResponse.newBuilder();
         for (BrokerRegistration broker : metadata.brokers().values()) {
             int id = broker.brokerId();
+            Broker.Builder addresses = MetadataConversions.broker(broker, alive.test(id), listener);
+            broker.listeners().forEach(named -> addresses.addListeners(MetadataConversions.listener(named)));
             response.addBrokers(io.millrace.protocol.v1.BrokerState.newBuilder()
-                    .setBroker(MetadataConversions.broker(broker, alive.test(id), listener))
+                    .setBroker(addresses)
                     .setDraining(metadata.stateOf(id) == BrokerState.DRAINING)
                     .setRack(broker.rack().orElse(""))
                     .setReplicas(replicas.getOrDefault(id, 0))
@@ -149,8 +148,8 @@ final class ReassignmentConversions {
                     .setReassigning(reassigning.getOrDefault(id, 0))
                     .setMetadataVoter(metadata.quorum().includes(id))
                     .setDeclaredLost(broker.declaredLost())
-                    .setBlockedReason(blockers.of(id, visibleTopics).orElse("")));
+                    .setCapacityPercent((int) Math.round(100 * broker.capacity())));
         }
-        return response.build();
+        return response;
     }
 }

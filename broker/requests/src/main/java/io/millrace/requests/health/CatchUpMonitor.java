@@ -6,7 +6,7 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import io.millrace.controller.quorum.MetadataView;
-import io.millrace.node.routing.InspectionService;
+import io.millrace.node.routing.InspectionClient;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.routing.ReplicaId;
@@ -38,7 +38,7 @@ public final class CatchUpMonitor extends AbstractBehavior<CatchUpMonitor.Comman
             Readiness readiness,
             MetadataView metadata,
             LeaderView leaders,
-            InspectionService inspection,
+            InspectionClient inspection,
             LongSupplier monotonicMillis) {}
 
     private final Sources sources;

@@ -11,7 +11,7 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.config.DiskReserve;
-import io.millrace.node.routing.InspectionService;
+import io.millrace.node.routing.InspectionClient;
 import io.millrace.node.routing.Leader;
 import io.millrace.node.storage.DiskReport;
 import io.millrace.partition.replica.api.PartitionStatus;
@@ -71,7 +71,7 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
             MetadataView metadata,
             IntPredicate alive,
             Function<PartitionKey, Optional<Leader>> leaders,
-            InspectionService inspection,
+            InspectionClient inspection,
             Predicate<ReplicaId> isQuiesced,
             DiskReserve reserve,
             DiskReport disk,

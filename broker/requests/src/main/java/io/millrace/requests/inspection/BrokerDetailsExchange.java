@@ -13,7 +13,9 @@ import io.millrace.common.serialization.SerialName;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.ConfiguredValue;
 import io.millrace.node.config.LiveSettings;
+import io.millrace.node.error.ClusterError;
 import io.millrace.node.storage.DiskReport;
+import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.transport.PeerMessaging;
 import java.time.Duration;
 import java.util.List;
@@ -37,7 +39,10 @@ public final class BrokerDetailsExchange {
 
     /** @param settings empty unless they were requested */
     @SerialName("broker-details.response")
-    record Details(Views.BrokerDisk disk, List<ConfiguredValue> settings) implements JacksonSerializable {}
+    record Details(Disk disk, List<ConfiguredValue> settings) implements JacksonSerializable {}
+
+    /** The fields of {@code DescribeBrokerDiskResponse}, in the format that brokers exchange. */
+    record Disk(String directory, DiskSpace space, long totalBytes, long freeBytes, long reserveBytes) {}
 
     private final ActorSystem<?> system;
     private final int ownId;
@@ -60,7 +65,7 @@ public final class BrokerDetailsExchange {
 
     private static Details details(BrokerSettings settings, DiskReport.State disk, boolean withSettings) {
         return new Details(
-                new Views.BrokerDisk(
+                new Disk(
                         settings.dataDir().toAbsolutePath().toString(),
                         disk.space(),
                         settings.dataDir().toFile().getTotalSpace(),
@@ -69,15 +74,17 @@ public final class BrokerDetailsExchange {
                 withSettings ? ConfiguredValue.allOf(settings.akka()) : List.of());
     }
 
-    /** Returns a broker's details, or empty if it does not respond within five seconds. */
-    CompletionStage<Optional<Details>> fetch(int broker, boolean withSettings) {
+    /** Returns a broker's details. Fails with {@code BROKER_UNREACHABLE} if it does not respond within five seconds. */
+    CompletionStage<Details> fetch(int broker, boolean withSettings) {
         PeerMessaging peers = PeerMessaging.of(system);
         ActorRef<Request> target =
                 broker == ownId ? reporter : peers.<Request>refsTo(SERVICE).get(broker);
         if (target == null) {
-            return CompletableFuture.completedFuture(Optional.empty());
+            return CompletableFuture.failedFuture(new ClusterError.BrokerUnreachable(broker).asException());
         }
         return peers.<Request, Details>ask(target, replyTo -> new Request(withSettings, replyTo), TIMEOUT)
-                .handle((details, timedOut) -> Optional.ofNullable(details));
+                .exceptionally(timedOut -> {
+                    throw new ClusterError.BrokerUnreachable(broker).asException();
+                });
     }
 }

@@ -2,6 +2,7 @@ package io.millrace.requests.inspection;
 
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.DynamicSettings;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.quorum.MetadataReplica;
@@ -13,9 +14,10 @@ import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.ConfiguredValue;
 import io.millrace.node.config.LiveSettings;
 import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.error.TopicError;
 import io.millrace.node.routing.ActiveReassignment;
-import io.millrace.node.routing.InspectionService;
+import io.millrace.node.routing.InspectionClient;
 import io.millrace.node.routing.Leader;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.node.storage.DataDirectory;
@@ -26,31 +28,41 @@ import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.BrokerReport;
+import io.millrace.protocol.v1.BrokerTopic;
+import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
+import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
+import io.millrace.protocol.v1.DescribeBrokerDiskRequest;
+import io.millrace.protocol.v1.DescribeBrokerDiskResponse;
+import io.millrace.protocol.v1.DescribeControllerRequest;
+import io.millrace.protocol.v1.DescribeControllerResponse;
+import io.millrace.protocol.v1.DescribeMetadataGroupRequest;
+import io.millrace.protocol.v1.DescribePartitionRequest;
+import io.millrace.protocol.v1.DescribeShardRegionRequest;
+import io.millrace.protocol.v1.DescribeTopicDiskRequest;
+import io.millrace.protocol.v1.DescribeTopicDiskResponse;
+import io.millrace.protocol.v1.DescribeTopicSettingsRequest;
+import io.millrace.protocol.v1.DescribeTopicSettingsResponse;
+import io.millrace.protocol.v1.GetClusterStatusRequest;
+import io.millrace.protocol.v1.GetClusterStatusResponse;
+import io.millrace.protocol.v1.GetTrafficHistoryRequest;
+import io.millrace.protocol.v1.GetTrafficHistoryResponse;
+import io.millrace.protocol.v1.ListBrokerTopicsRequest;
+import io.millrace.protocol.v1.ListBrokerTopicsResponse;
 import io.millrace.protocol.v1.ListGroupsRequest;
+import io.millrace.protocol.v1.ListShardRegionsRequest;
+import io.millrace.protocol.v1.ListShardRegionsResponse;
+import io.millrace.protocol.v1.RaftGroupStatus;
+import io.millrace.protocol.v1.Reassignment;
+import io.millrace.protocol.v1.ShardRegion;
+import io.millrace.requests.admin.AdminApi;
+import io.millrace.requests.admin.ConfigConversions;
+import io.millrace.requests.admin.ReassignmentConversions;
+import io.millrace.requests.admin.TopicSettingValue;
 import io.millrace.requests.group.ClassicGroupApi;
 import io.millrace.requests.group.GroupApi;
 import io.millrace.requests.health.HealthReport;
 import io.millrace.requests.health.HealthService;
-import io.millrace.requests.inspection.Views.ActiveReassignments;
-import io.millrace.requests.inspection.Views.Batching;
-import io.millrace.requests.inspection.Views.Broker;
-import io.millrace.requests.inspection.Views.Brokers;
-import io.millrace.requests.inspection.Views.Configuration;
-import io.millrace.requests.inspection.Views.ControllerPage;
-import io.millrace.requests.inspection.Views.Disk;
-import io.millrace.requests.inspection.Views.GroupList;
-import io.millrace.requests.inspection.Views.GroupMember;
-import io.millrace.requests.inspection.Views.GroupPage;
-import io.millrace.requests.inspection.Views.GroupPartition;
-import io.millrace.requests.inspection.Views.GroupSummary;
-import io.millrace.requests.inspection.Views.MetadataPage;
-import io.millrace.requests.inspection.Views.Partition;
-import io.millrace.requests.inspection.Views.PartitionPage;
-import io.millrace.requests.inspection.Views.Topic;
-import io.millrace.requests.inspection.Views.TopicDisk;
-import io.millrace.requests.inspection.Views.Topics;
-import io.millrace.requests.inspection.Views.Voter;
-import io.millrace.requests.inspection.Views.Voters;
 import io.millrace.requests.metadata.ReplicationWarnings;
 import io.millrace.requests.metadata.TopicLookup;
 import io.millrace.requests.metrics.StatusExchange;
@@ -72,6 +84,7 @@ import java.util.OptionalInt;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiPredicate;
 import java.util.function.IntFunction;
@@ -79,12 +92,14 @@ import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * The read-only operations that show operators the state of the cluster and of this broker. Most data comes from the
- * local metadata.
+ * The read-only operations that show operators the state of the cluster and of its brokers
+ * ({@code inspection.proto}). Thread-safe.
  *
  * <p>Unless a method states otherwise, it requires {@code DESCRIBE} on the cluster. Any method can fail with
  * {@code NOT_AUTHORIZED} or {@code SESSION_EXPIRED}, and one that needs the metadata also with
@@ -95,24 +110,22 @@ public final class InspectionApi {
     /** The timeout for querying other brokers, so that one that is down cannot block the response. */
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
+    private static final Pattern ENTITY_TYPE = Pattern.compile("replica-([0-9]{1,9})");
+
     private final AccessControl access;
-    private final GroupApi groups;
+    private final AdminApi admin;
     private final Sources sources;
 
     /**
      * The broker sources that are inspected.
      *
-     * @param metadata supplies the metadata, even if this broker has not loaded it yet
-     * @param coordinatorPartition maps a group to its partition of {@code __groups}
      * @param metrics supplies all metrics in the Prometheus text format
      */
     public record Sources(
-            Supplier<ClusterMetadata> metadata,
             TopicLookup topics,
             LeaderView leaders,
-            InspectionService inspection,
+            InspectionClient inspection,
             ControllerClient controllerClient,
-            ToIntFunction<String> coordinatorPartition,
             IntPredicate alive,
             DiskReport disk,
             HealthService health,
@@ -121,9 +134,9 @@ public final class InspectionApi {
             Supplier<String> metrics,
             LiveSettings settings) {}
 
-    public InspectionApi(AccessControl access, GroupApi groups, Sources sources) {
+    public InspectionApi(AccessControl access, AdminApi admin, Sources sources) {
         this.access = access;
-        this.groups = groups;
+        this.admin = admin;
         this.sources = sources;
     }
 
@@ -146,28 +159,28 @@ public final class InspectionApi {
     }
 
     /** Returns the status of all brokers that respond, without the topics and groups that the caller may not see. */
-    public CompletionStage<Views.ClusterStatus> status(RequestContext context) {
+    public CompletionStage<GetClusterStatusResponse> getClusterStatus(
+            GetClusterStatusRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        Predicate<String> visible = access.visibleTopics(context);
-        Predicate<StatusExchange.GroupLag> visibleLag = visibleLags(context);
-        return sources.statuses()
-                .collect()
-                .thenApply(all -> new Views.ClusterStatus(all.stream()
-                        .map(status -> new StatusExchange.BrokerStatus(
-                                status.health().withTopics(visible),
-                                status.traffic(),
-                                status.lags().stream().filter(visibleLag).toList()))
-                        .toList()));
+        return sources.statuses().collect().thenApply(statuses -> {
+            GetClusterStatusResponse.Builder response = GetClusterStatusResponse.newBuilder();
+            statuses.forEach(status -> response.addBrokers(
+                    InspectionConversions.report(status, access.visibleTopics(context), visibleLags(context))));
+            return response.build();
+        });
     }
 
     /** Returns the last hour of traffic, with the lag of the topics and groups that the caller may see. */
-    public Views.History history(RequestContext context) {
+    public CompletionStage<GetTrafficHistoryResponse> getTrafficHistory(
+            GetTrafficHistoryRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         TrafficHistory history = sources.statuses().history();
-        List<TrafficHistory.Sample> samples = access.authorizer().isSuperUser(context.principal())
-                ? history.samples()
-                : history.samples(visibleLags(context));
-        return new Views.History(System.currentTimeMillis(), TrafficHistory.INTERVAL_MILLIS, samples);
+        boolean seesAll = access.authorizer().isSuperUser(context.principal());
+        return CompletableFuture.completedFuture(GetTrafficHistoryResponse.newBuilder()
+                .setNowMillis(System.currentTimeMillis())
+                .setIntervalMillis(TrafficHistory.INTERVAL_MILLIS)
+                .addAllSamples(seesAll ? history.samples() : history.samples(visibleLags(context)))
+                .build());
     }
 
     private Predicate<StatusExchange.GroupLag> visibleLags(RequestContext context) {
@@ -176,204 +189,39 @@ public final class InspectionApi {
                 visible.test(lag.topic()) && access.allows(context, Operation.DESCRIBE, Resource.group(lag.group()));
     }
 
-    /** Returns this broker's effective settings and their origins. Requires {@code DESCRIBE_CONFIGS} on the cluster. */
-    public Configuration configuration(RequestContext context) {
-        access.require(context, Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
-        BrokerSettings now = sources.settings().get();
-        return new Configuration(now.brokerId(), ConfiguredValue.allOf(now.akka()));
-    }
-
     /**
-     * Like {@link #configuration}, but for any broker. Returns empty if that broker does not respond. Fails with
-     * {@code UNKNOWN_BROKER}.
+     * Returns a broker's effective settings, and the dynamic settings of all brokers. Requires {@code DESCRIBE_CONFIGS}
+     * on the cluster. A request that names a broker can fail with {@code UNKNOWN_BROKER} or {@code BROKER_UNREACHABLE}.
      */
-    public CompletionStage<Optional<Configuration>> brokerConfiguration(int broker, RequestContext context) {
+    public CompletionStage<DescribeBrokerConfigResponse> describeBrokerConfig(
+            DescribeBrokerConfigRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
-        requireRegistered(broker);
+        DynamicSettings overrides = request.getOmitOverrides() ? DynamicSettings.NONE : metadata().brokerSettings();
+        if (!request.hasBrokerId()) {
+            BrokerSettings own = sources.settings().get();
+            return CompletableFuture.completedFuture(
+                    ConfigConversions.describe(own.brokerId(), ConfiguredValue.allOf(own.akka()), overrides));
+        }
+        int broker = registered(request.getBrokerId());
         return sources.brokerDetails()
                 .fetch(broker, true)
-                .thenApply(response -> response.map(details -> new Configuration(broker, details.settings())));
+                .thenApply(details -> ConfigConversions.describe(broker, details.settings(), overrides));
     }
 
-    /** Returns the disk of any broker, or empty if it does not respond. Fails with {@code UNKNOWN_BROKER}. */
-    public CompletionStage<Optional<Views.BrokerDisk>> brokerDisk(int broker, RequestContext context) {
+    /** Returns the disk of a broker. Fails with {@code UNKNOWN_BROKER} or {@code BROKER_UNREACHABLE}. */
+    public CompletionStage<DescribeBrokerDiskResponse> describeBrokerDisk(
+            DescribeBrokerDiskRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        requireRegistered(broker);
-        return sources.brokerDetails()
-                .fetch(broker, false)
-                .thenApply(response -> response.map(BrokerDetailsExchange.Details::disk));
+        int broker = request.hasBrokerId() ? registered(request.getBrokerId()) : sources.settings().get().brokerId();
+        return sources.brokerDetails().fetch(broker, false).thenApply(details -> InspectionConversions.disk(details.disk()));
     }
 
-    /**
-     * Returns what any broker stores of each topic that the caller may describe. Fails with {@code UNKNOWN_BROKER}.
-     */
-    public CompletionStage<Views.BrokerTopics> brokerTopics(int broker, RequestContext context) {
+    /** Returns what a broker stores of each topic that the caller may describe. Fails with {@code UNKNOWN_BROKER}. */
+    public CompletionStage<ListBrokerTopicsResponse> listBrokerTopics(
+            ListBrokerTopicsRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        requireRegistered(broker);
-        List<ReplicaId> replicas = visibleReplicas(broker, context).toList();
-        return sources.inspection()
-                .inspectForClient(replicas.size(), () -> replicas, TIMEOUT)
-                .thenApply(statuses -> byTopic(replicas, statuses));
-    }
-
-    private static Views.BrokerTopics byTopic(
-            List<ReplicaId> replicas, Map<ReplicaId, Optional<PartitionStatus>> statuses) {
-        SortedMap<String, Views.BrokerTopic> topics = new TreeMap<>();
-        int unresponsive = 0;
-        for (ReplicaId replica : replicas) {
-            Optional<PartitionStatus> status = statuses.getOrDefault(replica, Optional.empty())
-                    .filter(one ->
-                            !one.state().equals("RECOVERING") && !one.state().equals("FAILED"));
-            unresponsive += status.isEmpty() ? 1 : 0;
-            int leaders = status.filter(one -> one.role().equals("LEADER")).isPresent() ? 1 : 0;
-            long sizeBytes = status.map(PartitionStatus::sizeBytes).orElse(0L);
-            topics.merge(
-                    replica.topic(),
-                    new Views.BrokerTopic(replica.topic(), 1, leaders, sizeBytes),
-                    Views.BrokerTopic::plus);
-        }
-        return new Views.BrokerTopics(
-                topics.values().stream()
-                        .sorted(Comparator.comparingLong(Views.BrokerTopic::sizeBytes)
-                                .reversed())
-                        .toList(),
-                unresponsive);
-    }
-
-    private void requireRegistered(int broker) {
-        if (!metadata().brokers().containsKey(broker)) {
-            throw new ClusterError.UnknownBroker(broker).asException();
-        }
-    }
-
-    /** Returns the registered brokers, with their addresses, states and replica counts. */
-    public Brokers brokers(RequestContext context) {
-        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        ClusterMetadata metadata = metadata();
-        return new Brokers(
-                metadata.clusterId(),
-                sources.settings().get().brokerId(),
-                metadata.controllerId(),
-                metadata.brokers().values().stream()
-                        .map(b -> new Broker(
-                                b.brokerId(),
-                                b.client().toString(),
-                                b.listeners().stream()
-                                        .map(one -> new Views.Listener(
-                                                one.name(), one.address().toString(), one.securityProtocol()))
-                                        .toList(),
-                                b.http().toString(),
-                                b.rack(),
-                                sources.alive().test(b.brokerId()),
-                                metadata.stateOf(b.brokerId()),
-                                Math.round(100 * b.capacity()),
-                                metadata.replicasOn(b.brokerId())))
-                        .toList());
-    }
-
-    /** Returns the members of the metadata quorum with their roles, and the configured size of the quorum. */
-    public Voters voters(RequestContext context) {
-        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        return new Voters(
-                metadata().quorum().roles().entrySet().stream()
-                        .map(role -> new Voter(
-                                role.getKey(), role.getValue(), sources.alive().test(role.getKey())))
-                        .toList(),
-                sources.settings().get().reassignments().quorumSize());
-    }
-
-    /** Returns the state of this broker's disk, with its free space and its reserve in bytes. */
-    public Disk disk(RequestContext context) {
-        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        DiskReport.State state = sources.disk().state();
-        return new Disk(
-                state.space(),
-                state.freeBytes(),
-                sources.settings().get().diskReserve().bytes());
-    }
-
-    /**
-     * Returns the topics on which the caller has {@code DESCRIBE}, including internal ones. Requires no other
-     * permission.
-     */
-    public Topics topics(RequestContext context) {
-        return new Topics(metadata().topics().values().stream()
-                .filter(topic -> access.allows(context, Operation.DESCRIBE, Resource.topic(topic.name())))
-                .map(this::toResponse)
-                .toList());
-    }
-
-    /**
-     * Returns a topic's settings, replicas and leaders. Requires only {@code DESCRIBE} on the topic. Fails with
-     * {@code UNKNOWN_TOPIC}.
-     */
-    public Topic topic(String name, RequestContext context) {
-        access.require(context, Operation.DESCRIBE, Resource.topic(name));
-        return toResponse(find(name));
-    }
-
-    /**
-     * Lists consumer groups, with the permissions and errors of {@link GroupApi#listGroups} and a timeout of 2 seconds.
-     */
-    public CompletionStage<GroupList> groups(RequestContext context) {
-        return groups.listGroups(ListGroupsRequest.getDefaultInstance(), context.withTimeoutMillis(TIMEOUT.toMillis()))
-                .thenApply(listed -> new GroupList(listed.getGroupsList().stream()
-                        .map(group -> new GroupSummary(
-                                group.getGroup(),
-                                ClassicGroupApi.AssignmentState.of(group.getState()),
-                                group.getProtocol(),
-                                group.getMembers(),
-                                group.getCoordinatorPartition()))
-                        .toList()));
-    }
-
-    /**
-     * Describes a consumer group, with the permissions and errors of {@link GroupApi#describe} and a timeout of 2
-     * seconds.
-     */
-    public CompletionStage<GroupPage> group(String name, RequestContext context) {
-        return groups.describe(name, context.withTimeoutMillis(TIMEOUT.toMillis()))
-                .thenApply(description ->
-                        toResponse(description, sources.coordinatorPartition().applyAsInt(name)));
-    }
-
-    private static GroupPage toResponse(GroupCoordinatorClient.Description description, int coordinatorPartition) {
-        GroupReply.Described group = description.group();
-        List<GroupMember> members = new ArrayList<>();
-        Member.byId(group.getMembersList())
-                .forEach((id, member) -> members.add(new GroupMember(
-                        id,
-                        member.epoch(),
-                        member.settings(),
-                        toResponse(member.ownedSince().keySet(), group.getTopicNamesMap()),
-                        toResponse(member.revokingSince().keySet(), group.getTopicNamesMap()),
-                        member.temporarilyLeft())));
-        List<GroupPartition> partitions = description.partitions().stream()
-                .map(partition -> new GroupPartition(
-                        partition.getTopic(),
-                        partition.getPartition(),
-                        Optional.of(partition.getMemberId()).filter(it -> partition.hasMemberId()),
-                        Optional.of(partition.getCommittedOffset()).filter(it -> partition.hasCommittedOffset()),
-                        Optional.of(partition.getMetadata()).filter(it -> partition.hasCommittedOffset()),
-                        Optional.of(partition.getEarliestOffset()).filter(it -> partition.hasEarliestOffset()),
-                        Optional.of(partition.getLatestOffset()).filter(it -> partition.hasLatestOffset()),
-                        Optional.of(partition.getLag()).filter(it -> partition.hasLag())))
-                .toList();
-        return new GroupPage(
-                group.getGroup(),
-                ClassicGroupApi.AssignmentState.of(group.getState()),
-                group.getProtocol(),
-                group.getEpoch(),
-                group.getAssignor(),
-                coordinatorPartition,
-                members,
-                partitions);
-    }
-
-    private static List<String> toResponse(Collection<PartitionKey> partitions, Map<Long, String> names) {
-        return partitions.stream()
-                .map(partition -> names.getOrDefault(partition.topicId(), "") + "-" + partition.partition())
-                .toList();
+        List<ReplicaId> replicas = visibleReplicas(registered(request.getBrokerId()), context).toList();
+        return inspect(replicas).thenApply(statuses -> InspectionConversions.brokerTopics(replicas, statuses));
     }
 
     /**
@@ -381,53 +229,34 @@ public final class InspectionApi {
      * only if the caller has {@code ALTER} on the cluster. Fails with {@code CONTROLLER_UNAVAILABLE} if the controller
      * does not respond within 2 seconds.
      */
-    public CompletionStage<ControllerPage> controller(RequestContext context) {
+    public CompletionStage<DescribeControllerResponse> describeController(
+            DescribeControllerRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        ClusterMetadata metadata = sources.metadata().get();
-        return sources.controllerClient()
-                .describeController(TIMEOUT)
-                .thenApply(description -> new ControllerPage(
-                        metadata.controllerEpoch(),
-                        metadata.controllerId(),
-                        ActiveReassignments.of(ActiveReassignment.all(metadata, sources.leaders()).stream()
-                                .filter(move -> access.visibleTopics(context).test(move.topic()))
-                                .toList()),
-                        access.allows(context, Operation.ALTER, Resource.CLUSTER)
-                                ? description
-                                : withoutFreeText(description)));
-    }
-
-    /** Removes the texts that can name any topic or user. A caller that may alter the ACLs could see those anyway. */
-    private static ControllerReply.Description withoutFreeText(ControllerReply.Description all) {
-        return new ControllerReply.Description(
-                all.brokerId(),
-                all.phase(),
-                all.epoch(),
-                all.since(),
-                all.waiting(),
-                all.offlinePartitions(),
-                all.underReplicated(),
-                "",
-                "",
-                List.of());
+        ClusterMetadata metadata = sources.topics().uncheckedMetadata();
+        return sources.controllerClient().describeController(TIMEOUT).thenApply(description -> {
+            List<Reassignment> moves = ReassignmentConversions.reassignments(
+                            metadata, sources.leaders(), access.visibleTopics(context))
+                    .getReassignmentsList();
+            // The texts can name any topic or user. A caller that may alter the ACLs could see those anyway.
+            boolean withFreeText = access.allows(context, Operation.ALTER, Resource.CLUSTER);
+            DescribeControllerResponse.Builder response = DescribeControllerResponse.newBuilder()
+                    .setEpoch(metadata.controllerEpoch())
+                    .setInProgress(InspectionConversions.inProgress(moves))
+                    .setController(InspectionConversions.controller(description, withFreeText));
+            metadata.controllerId().ifPresent(response::setBrokerId);
+            return response.build();
+        });
     }
 
     /**
      * Returns the status of the metadata group. This needs no consensus, so it also works when that group has no
      * quorum.
      */
-    public CompletionStage<MetadataPage> metadataGroup(RequestContext context) {
+    public CompletionStage<RaftGroupStatus> describeMetadataGroup(
+            DescribeMetadataGroupRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        return inspect(metadata().brokers().keySet(), MetadataReplica::idOn).thenApply(replicas -> {
-            Optional<PartitionStatus> leader = leaderOf(replicas);
-            Optional<PartitionStatus> best = leader.or(() -> mostAdvanced(replicas));
-            return new MetadataPage(
-                    broker(leader),
-                    best.map(PartitionStatus::term),
-                    best.map(PartitionStatus::commitIndex),
-                    best.map(PartitionStatus::peers).orElse(List.of()),
-                    replicas);
-        });
+        return inspect(metadata().brokers().keySet().stream().map(MetadataReplica::idOn).toList())
+                .thenApply(statuses -> InspectionConversions.raftGroup(statuses).setTopic(MetadataReplica.TOPIC).build());
     }
 
     /** The metadata group while it has a leader. */
@@ -447,78 +276,82 @@ public final class InspectionApi {
         return metadata().quorum().voters();
     }
 
-    /** Summarizes {@link #metadataGroup}, or returns empty if the group has no leader. */
+    /** Summarizes {@link #describeMetadataGroup}, or returns empty if the group has no leader. */
     public CompletionStage<Optional<Quorum>> metadataQuorum(RequestContext context) {
-        return metadataGroup(context)
-                .thenApply(page -> leaderOf(page.replicas()).map(leader -> {
-                    SortedMap<Integer, QuorumReplica> replicas = new TreeMap<>();
-                    leader.peers()
-                            .forEach(peer -> replicas.put(
-                                    peer.brokerId(),
-                                    new QuorumReplica(
-                                            peer.brokerId(),
-                                            peer.matchIndex() == 0 ? -1 : peer.matchIndex(),
-                                            Objects.requireNonNullElse(peer.sinceLastResponseMillis(), -1L))));
-                    // The replicas respond at different times, so a follower can seem to be ahead of the leader.
-                    page.replicas()
-                            .forEach((broker, status) -> status.ifPresent(found -> replicas.put(
-                                    broker,
-                                    new QuorumReplica(broker, Math.min(found.lastIndex(), leader.lastIndex()), 0))));
-                    return new Quorum(
-                            leader.brokerId(), leader.term(), leader.commitIndex(), List.copyOf(replicas.values()));
-                }));
+        return describeMetadataGroup(DescribeMetadataGroupRequest.getDefaultInstance(), context)
+                .thenApply(group -> Optional.of(group).filter(RaftGroupStatus::hasLeader).map(InspectionApi::quorum));
+    }
+
+    private static Quorum quorum(RaftGroupStatus group) {
+        SortedMap<Integer, QuorumReplica> replicas = new TreeMap<>();
+        for (RaftGroupStatus.Peer peer : group.getPeersList()) {
+            long lastIndex = peer.getMatchIndex() == 0 ? -1 : peer.getMatchIndex();
+            long silentMillis = peer.hasSinceLastResponseMillis() ? peer.getSinceLastResponseMillis() : -1;
+            replicas.put(peer.getBrokerId(), new QuorumReplica(peer.getBrokerId(), lastIndex, silentMillis));
+        }
+        // The replicas respond at different times, so a follower can seem to be ahead of the leader.
+        long leaderIndex = group.getReplicasOrThrow(group.getLeader()).getLastIndex();
+        group.getReplicasMap().forEach((broker, replica) ->
+                replicas.put(broker, new QuorumReplica(broker, Math.min(replica.getLastIndex(), leaderIndex), 0)));
+        return new Quorum(group.getLeader(), group.getTerm(), group.getCommitIndex(), List.copyOf(replicas.values()));
     }
 
     /**
      * Returns the Raft status that each replica of a partition reports. Requires only {@code DESCRIBE} on the topic.
      * Fails with {@code UNKNOWN_TOPIC} or {@code UNKNOWN_PARTITION}.
      */
-    public CompletionStage<PartitionPage> partition(String name, int number, RequestContext context) {
-        access.require(context, Operation.DESCRIBE, Resource.topic(name));
-        TopicMetadata topic = find(name);
-        if (!topic.hasPartition(number)) {
-            throw new TopicError.UnknownPartition(name, number, topic.partitionCount()).asException();
-        }
-        return inspect(topic, number);
+    public CompletionStage<RaftGroupStatus> describePartition(DescribePartitionRequest request, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.topic(request.getTopic()));
+        TopicMetadata topic = sources.topics().topic(request.getTopic());
+        int partition = sources.topics().partition(topic, request.getPartition()).partition();
+        return inspect(replicasOf(topic, partition).toList()).thenApply(statuses -> InspectionConversions.raftGroup(statuses)
+                .setTopic(topic.name())
+                .setTopicId(topic.id())
+                .setPartition(partition)
+                .putAllSettings(TopicSettings.of(topic.effectiveSettings()).toMap())
+                .build());
     }
 
-    private CompletionStage<PartitionPage> inspect(TopicMetadata topic, int number) {
-        return inspect(replicaBrokers(topic, number), broker -> new ReplicaId(topic.name(), topic.id(), number, broker))
-                .thenApply(replicas -> page(topic, number, replicas));
-    }
-
-    /** Returns the brokers of the current and the target replicas. */
-    private static List<Integer> replicaBrokers(TopicMetadata topic, int number) {
-        return Stream.concat(topic.replicas(number).stream(), topic.targetReplicas(number).stream())
-                .distinct()
-                .toList();
+    /** Returns all settings of a topic, with the permissions and errors of {@link AdminApi#describeTopicSettings}. */
+    public CompletionStage<DescribeTopicSettingsResponse> describeTopicSettings(
+            DescribeTopicSettingsRequest request, RequestContext context) {
+        DescribeTopicSettingsResponse.Builder response = DescribeTopicSettingsResponse.newBuilder();
+        admin.describeTopicSettings(request.getTopic(), context).stream()
+                .sorted(Comparator.comparing(TopicSettingValue::name))
+                .forEach(setting -> response.addSettings(InspectionConversions.setting(setting)));
+        return CompletableFuture.completedFuture(response.build());
     }
 
     /**
      * Returns the size in bytes of a topic's replicas, in total and by broker. Requires only {@code DESCRIBE} on the
      * topic. Fails with {@code UNKNOWN_TOPIC}.
      */
-    public CompletionStage<TopicDisk> diskOf(String name, RequestContext context) {
-        access.require(context, Operation.DESCRIBE, Resource.topic(name));
-        TopicMetadata topic = find(name);
-        List<ReplicaId> replicas = new ArrayList<>();
-        for (int number = 0; number < topic.partitionCount(); number++) {
-            for (int broker : replicaBrokers(topic, number)) {
-                replicas.add(new ReplicaId(name, topic.id(), number, broker));
-            }
-        }
-        return sources.inspection()
-                .inspectForClient(replicas.size(), () -> replicas, TIMEOUT)
-                .thenApply(statuses -> {
-                    List<PartitionStatus> responses =
-                            statuses.values().stream().flatMap(Optional::stream).toList();
-                    SortedMap<Integer, Long> byBroker = new TreeMap<>();
-                    responses.forEach(status -> byBroker.merge(status.brokerId(), status.sizeBytes(), Long::sum));
-                    long bytes = responses.stream()
-                            .mapToLong(PartitionStatus::sizeBytes)
-                            .sum();
-                    return new TopicDisk(name, bytes, byBroker, replicas.size() - responses.size());
-                });
+    public CompletionStage<DescribeTopicDiskResponse> describeTopicDisk(
+            DescribeTopicDiskRequest request, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.topic(request.getTopic()));
+        TopicMetadata topic = sources.topics().topic(request.getTopic());
+        List<ReplicaId> replicas = IntStream.range(0, topic.partitionCount())
+                .boxed()
+                .flatMap(partition -> replicasOf(topic, partition))
+                .toList();
+        return inspect(replicas).thenApply(statuses -> {
+            List<PartitionStatus> responses = statuses.values().stream().flatMap(Optional::stream).toList();
+            SortedMap<Integer, Long> byBroker = new TreeMap<>();
+            responses.forEach(status -> byBroker.merge(status.brokerId(), status.sizeBytes(), Long::sum));
+            return DescribeTopicDiskResponse.newBuilder()
+                    .setTopic(topic.name())
+                    .setBytes(responses.stream().mapToLong(PartitionStatus::sizeBytes).sum())
+                    .putAllBytesByBroker(byBroker)
+                    .setUnresponsiveReplicas(replicas.size() - responses.size())
+                    .build();
+        });
+    }
+
+    /** Returns the current and the target replicas of a partition. */
+    private static Stream<ReplicaId> replicasOf(TopicMetadata topic, int partition) {
+        return Stream.concat(topic.replicas(partition).stream(), topic.targetReplicas(partition).stream())
+                .distinct()
+                .map(broker -> new ReplicaId(topic.name(), topic.id(), partition, broker));
     }
 
     /**
@@ -563,8 +396,7 @@ public final class InspectionApi {
         List<ReplicaId> replicas = visibleReplicas(broker, context)
                 .filter(replica -> selected.test(replica.topic(), replica.partition()))
                 .toList();
-        return sources.inspection()
-                .inspectForClient(replicas.size(), () -> replicas, TIMEOUT)
+        return inspect(replicas)
                 .thenApply(statuses -> new LocalReplicas(
                         settings.dataDir().toAbsolutePath(),
                         settings.dataDir().toFile().getTotalSpace(),
@@ -581,40 +413,53 @@ public final class InspectionApi {
     /**
      * Returns the host of the controller singleton, and the sharded replicas of the topics that the caller may
      * describe.
-     *
-     * @param entityTypes selects the brokers, by the name of their entity type
      */
-    public CompletionStage<Views.Shards> shards(Predicate<String> entityTypes, RequestContext context) {
+    public CompletionStage<ListShardRegionsResponse> listShardRegions(
+            ListShardRegionsRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        SortedMap<Integer, List<ReplicaId>> byBroker = new TreeMap<>();
-        metadata().brokers().keySet().stream()
-                .filter(broker -> entityTypes.test(ReplicaSharding.entityType(broker)))
-                .forEach(broker ->
-                        byBroker.put(broker, visibleReplicas(broker, context).toList()));
-        List<ReplicaId> all = byBroker.values().stream().flatMap(List::stream).toList();
-        return sources.inspection()
-                .inspectForClient(all.size(), () -> all, TIMEOUT)
-                .thenApply(statuses -> new Views.Shards(
-                        metadata().controllerId(),
-                        byBroker.entrySet().stream()
-                                .map(hosted -> region(hosted.getKey(), hosted.getValue(), statuses))
-                                .toList()));
+        return regions(metadata().brokers().keySet(), context).thenApply(regions -> {
+            ListShardRegionsResponse.Builder response = ListShardRegionsResponse.newBuilder().addAllRegions(regions);
+            metadata().controllerId().ifPresent(response::setControllerId);
+            return response.build();
+        });
     }
 
-    private Views.ShardRegion region(
-            int broker, List<ReplicaId> replicas, Map<ReplicaId, Optional<PartitionStatus>> statuses) {
-        List<Views.ShardedReplica> entities = new ArrayList<>();
-        for (ReplicaId replica : replicas) {
-            Optional<PartitionStatus> status = statuses.getOrDefault(replica, Optional.empty());
-            entities.add(new Views.ShardedReplica(
-                    replica.entityId(),
-                    replica.topic(),
-                    replica.partition(),
-                    status.map(PartitionStatus::state),
-                    status.map(PartitionStatus::role)));
+    /** Returns the region of one broker. Fails with {@code INVALID_REQUEST} or {@code UNKNOWN_BROKER}. */
+    public CompletionStage<ShardRegion> describeShardRegion(DescribeShardRegionRequest request, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        Matcher entityType = ENTITY_TYPE.matcher(request.getEntityType());
+        if (!entityType.matches()) {
+            throw new RequestError.InvalidRequest("entity_type", "must be replica-ID; /cluster/shards lists them")
+                    .asException();
         }
-        return new Views.ShardRegion(
-                ReplicaSharding.entityType(broker), broker, sources.alive().test(broker), entities);
+        int broker = registered(Integer.parseInt(entityType.group(1)));
+        return regions(List.of(broker), context).thenApply(regions -> regions.get(0));
+    }
+
+    private CompletionStage<List<ShardRegion>> regions(Collection<Integer> brokers, RequestContext context) {
+        SortedMap<Integer, List<ReplicaId>> byBroker = new TreeMap<>();
+        brokers.forEach(broker -> byBroker.put(broker, visibleReplicas(broker, context).toList()));
+        return inspect(byBroker.values().stream().flatMap(List::stream).toList())
+                .thenApply(statuses -> byBroker.entrySet().stream()
+                        .map(hosted -> region(hosted.getKey(), hosted.getValue(), statuses))
+                        .toList());
+    }
+
+    private ShardRegion region(int broker, List<ReplicaId> replicas, Map<ReplicaId, Optional<PartitionStatus>> statuses) {
+        ShardRegion.Builder region = ShardRegion.newBuilder()
+                .setEntityType(ReplicaSharding.entityType(broker))
+                .setBrokerId(broker)
+                .setAlive(sources.alive().test(broker));
+        for (ReplicaId replica : replicas) {
+            ShardRegion.Replica.Builder entity = ShardRegion.Replica.newBuilder()
+                    .setEntityId(replica.entityId())
+                    .setTopic(replica.topic())
+                    .setPartition(replica.partition());
+            statuses.getOrDefault(replica, Optional.empty())
+                    .ifPresent(status -> entity.setState(status.state()).setRole(status.role()));
+            region.addReplicas(entity);
+        }
+        return region.build();
     }
 
     private Stream<ReplicaId> visibleReplicas(int broker, RequestContext context) {
@@ -625,82 +470,16 @@ public final class InspectionApi {
                         .mapToObj(number -> new ReplicaId(topic.name(), topic.id(), number, broker)));
     }
 
-    private CompletionStage<SortedMap<Integer, Optional<PartitionStatus>>> inspect(
-            Collection<Integer> brokers, IntFunction<ReplicaId> replicaOn) {
-        List<ReplicaId> request = brokers.stream().map(replicaOn::apply).toList();
-        return sources.inspection()
-                .inspectForClient(request.size(), () -> request, TIMEOUT)
-                .thenApply(statuses -> {
-                    SortedMap<Integer, Optional<PartitionStatus>> byBroker = new TreeMap<>();
-                    statuses.forEach((replica, status) -> byBroker.put(replica.brokerId(), status));
-                    return byBroker;
-                });
+    private CompletionStage<Map<ReplicaId, Optional<PartitionStatus>>> inspect(List<ReplicaId> replicas) {
+        return sources.inspection().inspectForClient(replicas.size(), () -> replicas, TIMEOUT);
     }
 
-    /** Returns the leader. If two replicas claim to lead, the one with the higher term wins. */
-    private static Optional<PartitionStatus> leaderOf(SortedMap<Integer, Optional<PartitionStatus>> replicas) {
-        return replicas.values().stream()
-                .flatMap(Optional::stream)
-                .filter(status -> status.role().equals("LEADER"))
-                .max(Comparator.comparingLong(PartitionStatus::term));
-    }
-
-    /** Returns the replica with the highest commit index, which is the best source while there is no leader. */
-    private static Optional<PartitionStatus> mostAdvanced(SortedMap<Integer, Optional<PartitionStatus>> replicas) {
-        return replicas.values().stream()
-                .flatMap(Optional::stream)
-                .max(Comparator.comparingLong(PartitionStatus::commitIndex));
-    }
-
-    private static OptionalInt broker(Optional<PartitionStatus> replica) {
-        return replica.map(status -> OptionalInt.of(status.brokerId())).orElse(OptionalInt.empty());
-    }
-
-    private static PartitionPage page(
-            TopicMetadata topic, int number, SortedMap<Integer, Optional<PartitionStatus>> replicas) {
-        Optional<PartitionStatus> leader = leaderOf(replicas);
-        Optional<PartitionStatus> best = leader.or(() -> mostAdvanced(replicas));
-        return new PartitionPage(
-                topic.name(),
-                topic.id(),
-                number,
-                broker(leader),
-                best.map(PartitionStatus::role),
-                best.map(PartitionStatus::term),
-                best.map(PartitionStatus::commitIndex),
-                best.map(PartitionStatus::logStartOffset),
-                best.map(PartitionStatus::logEndOffset),
-                best.map(PartitionStatus::highWatermark),
-                TopicSettings.of(topic.effectiveSettings()).toMap(),
-                best.map(PartitionStatus::proposed).flatMap(Batching::of),
-                best.map(PartitionStatus::peers).orElse(List.of()),
-                replicas);
-    }
-
-    private Topic toResponse(TopicMetadata topic) {
-        List<Partition> partitions = new ArrayList<>();
-        for (int number = 0; number < topic.partitionCount(); number++) {
-            Optional<Leader> leader = sources.leaders().leaderOf(new PartitionKey(topic.id(), number));
-            partitions.add(new Partition(
-                    number,
-                    topic.replicas(number),
-                    topic.target(number),
-                    leader.map(Leader::broker).orElse(OptionalInt.empty()),
-                    leader.map(Leader::term).orElse(0L)));
+    /** Returns its argument. Throws {@code UNKNOWN_BROKER} if that broker is not registered. */
+    private int registered(int broker) {
+        if (!metadata().brokers().containsKey(broker)) {
+            throw new ClusterError.UnknownBroker(broker).asException();
         }
-        return new Topic(
-                topic.name(),
-                topic.id(),
-                topic.uuid(),
-                topic.effectiveReplicationFactor(),
-                TopicSettings.of(topic.effectiveSettings()).toMap(),
-                partitions,
-                ReplicationWarnings.of(topic),
-                topic.owner());
-    }
-
-    private TopicMetadata find(String name) {
-        return sources.topics().topic(name);
+        return broker;
     }
 
     private ClusterMetadata metadata() {

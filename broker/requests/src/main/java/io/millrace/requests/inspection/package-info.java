@@ -1,5 +1,5 @@
 /**
- * The read-only operations behind the HTTP API. Start with {@code InspectionApi}.
+ * The read-only operations that show operators the state of the cluster. Start with {@code InspectionApi}.
  */
 @NullMarked
 package io.millrace.requests.inspection;

@@ -5,13 +5,16 @@ import io.millrace.controller.metadata.ListenerEndpoint;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.node.routing.LeaderView;
+import io.millrace.partition.replica.api.RemoteStatus;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.Broker;
 import io.millrace.protocol.v1.BrokerListener;
 import io.millrace.protocol.v1.Partition;
 import io.millrace.protocol.v1.ProduceResponse;
+import io.millrace.protocol.v1.RemoteLogState;
 import io.millrace.protocol.v1.Topic;
+import java.util.Objects;
 
 /** Conversions from cluster metadata to protobuf messages. */
 public final class MetadataConversions {
@@ -36,6 +39,18 @@ public final class MetadataConversions {
             builder.addPartitions(partition);
         }
         return builder.build();
+    }
+
+    public static RemoteLogState remoteLog(RemoteStatus remote) {
+        return RemoteLogState.newBuilder()
+                .setLocalStartOffset(remote.localStartOffset())
+                .setUploadedEndOffset(remote.uploadedEndOffset())
+                .setSizeBytes(remote.remoteBytes())
+                .setPendingBytes(remote.pendingBytes())
+                .setUncopiedOffsets(remote.uncopiedOffsets())
+                .setUploadLagMillis(remote.lagMillis())
+                .setProblem(Objects.requireNonNullElse(remote.problem(), ""))
+                .build();
     }
 
     public static ProduceResponse.FlushPolicy flushPolicy(FlushPolicy.When when) {

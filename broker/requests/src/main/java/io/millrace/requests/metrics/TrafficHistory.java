@@ -1,6 +1,8 @@
 package io.millrace.requests.metrics;
 
 import io.millrace.coordinator.group.GroupLagCache.GroupTopic;
+import io.millrace.protocol.v1.TrafficRates;
+import io.millrace.protocol.v1.TrafficSample;
 import io.millrace.requests.metrics.StatusExchange.GroupLag;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -22,15 +24,8 @@ public final class TrafficHistory {
     private static final long BUSY_LAG_INTERVALS = 3;
     private static final long IDLE_LAG_INTERVALS = 30;
 
-    /**
-     * The interval that ends at {@code timeMillis}.
-     *
-     * @param missingBrokers the brokers that the rates omit, because they did not report or have restarted
-     */
-    public record Sample(long timeMillis, int missingBrokers, TrafficRates rates, long lag) {}
-
     /** The largest lags keep their names, because the reader's rights decide which of them count. */
-    private record Stored(Sample sample, List<GroupLag> largestLags) {}
+    private record Stored(TrafficSample sample, List<GroupLag> largestLags) {}
 
     private final ArrayDeque<Stored> samples = new ArrayDeque<>();
     private Map<Integer, Traffic> previous = Map.of();
@@ -44,20 +39,20 @@ public final class TrafficHistory {
      * @param counters the counters of the brokers that have reported, by broker id
      */
     synchronized void add(long timeMillis, int brokers, Map<Integer, Traffic> counters, List<GroupLag> lags) {
-        List<TrafficRates.Interval> measured = new ArrayList<>();
+        List<TrafficInterval> measured = new ArrayList<>();
         counters.forEach((broker, after) -> Optional.ofNullable(previous.get(broker))
-                .map(before -> new TrafficRates.Interval(before, after))
+                .map(before -> new TrafficInterval(before, after))
                 .filter(interval -> interval.isContinuous() && interval.millis() < 2 * INTERVAL_MILLIS)
                 .ifPresent(measured::add));
-        TrafficRates rates = TrafficRates.of(measured);
-        boolean idle = rates.produceRecords() + rates.fetchRecords() == 0
+        TrafficRates rates = TrafficInterval.rates(measured);
+        boolean idle = rates.getProduceRecords() + rates.getFetchRecords() == 0
                 && counters.keySet().equals(previous.keySet());
         idleIntervals = idle ? idleIntervals + 1 : 0;
         intervals++;
         previous = Map.copyOf(counters);
         // Samples are in the future after the clock was set back.
-        samples.removeIf(old -> old.sample().timeMillis() >= timeMillis
-                || old.sample().timeMillis() <= timeMillis - SAMPLES_MAX * INTERVAL_MILLIS);
+        samples.removeIf(old -> old.sample().getTimeMillis() >= timeMillis
+                || old.sample().getTimeMillis() <= timeMillis - SAMPLES_MAX * INTERVAL_MILLIS);
         if (!measured.isEmpty()) {
             store(timeMillis, Math.max(0, brokers - measured.size()), rates, lags);
         }
@@ -77,7 +72,13 @@ public final class TrafficHistory {
         if (samples.size() == SAMPLES_MAX) {
             samples.removeFirst();
         }
-        samples.addLast(new Stored(new Sample(timeMillis, missingBrokers, rates, total), largest));
+        TrafficSample sample = TrafficSample.newBuilder()
+                .setTimeMillis(timeMillis)
+                .setMissingBrokers(missingBrokers)
+                .setRates(rates)
+                .setLag(total)
+                .build();
+        samples.addLast(new Stored(sample, largest));
     }
 
     /** Returns whether to measure the lag now. That queries each consumed partition, so it is rare without traffic. */
@@ -86,21 +87,20 @@ public final class TrafficHistory {
     }
 
     /** Returns the samples with the lag of all groups, oldest first. */
-    public List<Sample> samples() {
+    public List<TrafficSample> samples() {
         return snapshot().stream().map(Stored::sample).toList();
     }
 
     /** Returns the samples with only the visible ones of their 50 largest lags, oldest first. */
-    public List<Sample> samples(Predicate<GroupLag> visible) {
+    public List<TrafficSample> samples(Predicate<GroupLag> visible) {
         Map<GroupTopic, Boolean> decisions = new HashMap<>();
-        List<Sample> result = new ArrayList<>();
+        List<TrafficSample> result = new ArrayList<>();
         for (Stored stored : snapshot()) {
             long total = stored.largestLags().stream()
                     .filter(lag -> decisions.computeIfAbsent(keyOf(lag), key -> visible.test(lag)))
                     .mapToLong(GroupLag::records)
                     .sum();
-            Sample all = stored.sample();
-            result.add(new Sample(all.timeMillis(), all.missingBrokers(), all.rates(), total));
+            result.add(stored.sample().toBuilder().setLag(total).build());
         }
         return result;
     }

@@ -6,7 +6,7 @@ import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.cluster.controller.MetadataReader;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.replicas.BrokerTiering;
-import io.millrace.node.routing.InspectionService;
+import io.millrace.node.routing.InspectionClient;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.protocol.security.Operation;
@@ -44,7 +44,7 @@ public final class RecoveryApi {
             MetadataReader metadata,
             LeaderView leaders,
             IntPredicate alive,
-            InspectionService inspection,
+            InspectionClient inspection,
             LogSurveyor surveyor,
             TransactionCoordinatorClient transactions,
             BrokerTiering tiering,

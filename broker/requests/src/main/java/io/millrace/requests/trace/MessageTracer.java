@@ -10,9 +10,12 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordCursor;
 import io.millrace.protocol.v1.ConsumerGroupTrace;
+import io.millrace.protocol.v1.DescribePartitionRequest;
 import io.millrace.protocol.v1.MessageTrace;
 import io.millrace.protocol.v1.MessageTrace.Status;
 import io.millrace.protocol.v1.MessageTrace.TransactionOutcome;
+import io.millrace.protocol.v1.RaftGroupStatus;
+import io.millrace.protocol.v1.ReplicaStatus;
 import io.millrace.protocol.v1.ReplicaTrace;
 import io.millrace.requests.inspection.InspectionApi;
 import java.util.List;
@@ -22,6 +25,8 @@ import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiPredicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** One trace. It finds the record, and then queries the replicas and the coordinators in parallel. */
 final class MessageTracer {
@@ -157,25 +162,28 @@ final class MessageTracer {
     }
 
     private CompletionStage<List<ReplicaTrace>> replicas(long offset) {
-        return inspection
-                .partition(target.topic(), target.partition(), context.caller())
-                .thenApply(page -> page.replicas().entrySet().stream()
-                        .map(replica -> ReplicaTrace.newBuilder()
-                                .setBrokerId(replica.getKey())
-                                .setLeader(page.leader().equals(OptionalInt.of(replica.getKey())))
-                                .setState(stateOf(replica.getKey(), replica.getValue(), offset))
-                                .build())
-                        .toList());
+        DescribePartitionRequest request = DescribePartitionRequest.newBuilder()
+                .setTopic(target.topic())
+                .setPartition(target.partition())
+                .build();
+        return inspection.describePartition(request, context.caller()).thenApply(group -> Stream.concat(
+                        group.getReplicasMap().keySet().stream(), group.getUnresponsiveBrokersList().stream())
+                .sorted()
+                .map(broker -> ReplicaTrace.newBuilder()
+                        .setBrokerId(broker)
+                        .setLeader(group.hasLeader() && group.getLeader() == broker)
+                        .setState(stateOf(broker, group.getReplicasMap().get(broker), offset))
+                        .build())
+                .toList());
     }
 
     /** Uses the high watermark, because an uncommitted record at the same offset may be from a deposed leader. */
-    private ReplicaTrace.State stateOf(int broker, Optional<PartitionStatus> status, long offset) {
-        if (status.isEmpty()
-                || List.of("RECOVERING", "FAILED").contains(status.get().state())) {
+    private ReplicaTrace.State stateOf(int broker, @Nullable ReplicaStatus status, long offset) {
+        if (status == null || List.of("RECOVERING", "FAILED").contains(status.getState())) {
             context.warnings().add("The replica on broker " + broker + " is unavailable.");
             return ReplicaTrace.State.UNKNOWN;
         }
-        return status.get().highWatermark() > offset ? ReplicaTrace.State.STORED : ReplicaTrace.State.BEHIND;
+        return status.getHighWatermark() > offset ? ReplicaTrace.State.STORED : ReplicaTrace.State.BEHIND;
     }
 
     private CompletionStage<List<ConsumerGroupTrace>> consumerGroups(long offset) {

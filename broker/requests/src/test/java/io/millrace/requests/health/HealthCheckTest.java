@@ -18,7 +18,7 @@ import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.config.DiskReserve;
-import io.millrace.node.routing.InspectionService;
+import io.millrace.node.routing.InspectionClient;
 import io.millrace.node.routing.Leader;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.node.routing.ReplicaInspector;
@@ -279,7 +279,7 @@ class HealthCheckTest {
                 view,
                 alive::contains,
                 key -> Optional.of(leader(2, misses.getAndDecrement() <= 0)),
-                new InspectionService(
+                new InspectionClient(
                         new LeaderView(), KIT.system().deadLetters(), inspector, waiter -> {}, Runnable::run),
                 id -> true,
                 RESERVE,

@@ -3,8 +3,9 @@ package io.millrace.requests.metrics;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import io.millrace.protocol.v1.TrafficRates;
+import io.millrace.protocol.v1.TrafficSample;
 import io.millrace.requests.metrics.StatusExchange.GroupLag;
-import io.millrace.requests.metrics.TrafficHistory.Sample;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -38,10 +39,10 @@ class TrafficHistoryTest {
         report(20, 507, 509);
 
         assertThat(history.samples())
-                .map(Sample::rates)
+                .map(TrafficSample::getRates)
                 .containsExactly(
-                        new TrafficRates(100, 200, 300, 400, Optional.of(10.0), Optional.of(108.0)),
-                        new TrafficRates(0, 0, 0, 0, Optional.empty(), Optional.empty()));
+                        TrafficRates.newBuilder().setProduceRecords(100).setProduceBytes(200).setFetchRecords(300).setFetchBytes(400).setMedianMillis(10).setP99Millis(108).build(),
+                        TrafficRates.getDefaultInstance());
     }
 
     @Test
@@ -52,15 +53,15 @@ class TrafficHistoryTest {
         report(30, 30, 5000);
         report(40, 40, 5010);
 
-        assertThat(history.samples()).map(Sample::missingBrokers).containsExactly(1, 1, 1, 0);
-        assertThat(history.samples()).map(it -> it.rates().produceRecords()).containsExactly(1.0, 1.0, 1.0, 2.0);
+        assertThat(history.samples()).map(TrafficSample::getMissingBrokers).containsExactly(1, 1, 1, 0);
+        assertThat(history.samples()).map(it -> it.getRates().getProduceRecords()).containsExactly(1.0, 1.0, 1.0, 2.0);
     }
 
     @Test
     void pauseLeavesAGapAndAnEarlierClockKeepsTheOrder() {
         LongStream.of(0, 10, 70, 80, 90, 100, 85, 95).forEach(seconds -> report(seconds, 0));
 
-        assertThat(history.samples()).map(Sample::timeMillis).containsExactly(10_000L, 80_000L, 95_000L);
+        assertThat(history.samples()).map(TrafficSample::getTimeMillis).containsExactly(10_000L, 80_000L, 95_000L);
     }
 
     @Test
@@ -69,7 +70,7 @@ class TrafficHistoryTest {
         assertThat(history.samples()).hasSize(TrafficHistory.SAMPLES_MAX);
 
         report(999 + 3600, 0);
-        assertThat(history.samples()).map(Sample::timeMillis).containsExactly(1_000_000L);
+        assertThat(history.samples()).map(TrafficSample::getTimeMillis).containsExactly(1_000_000L);
     }
 
     @Test
@@ -79,9 +80,9 @@ class TrafficHistoryTest {
         report(0, 0);
         report(10, 0);
 
-        assertThat(history.samples()).map(Sample::lag).containsExactly(10_500L);
+        assertThat(history.samples()).map(TrafficSample::getLag).containsExactly(10_500L);
         assertThat(history.samples(lag -> lag.group().equals("wide")))
-                .map(Sample::lag)
+                .map(TrafficSample::getLag)
                 .containsExactly(TrafficHistory.LAGS_MAX - 1L);
     }
 

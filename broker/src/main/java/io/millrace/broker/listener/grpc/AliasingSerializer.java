@@ -10,6 +10,7 @@ import io.millrace.protocol.v1.ClusterService;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.GroupService;
+import io.millrace.protocol.v1.InspectionService;
 import io.millrace.protocol.v1.MessageService;
 import io.millrace.protocol.v1.QueueService;
 import io.millrace.protocol.v1.SecurityService;
@@ -38,6 +39,8 @@ final class AliasingSerializer<T extends Message> implements ProtobufSerializer<
             QueueService.Serializers.class,
             GroupService.name,
             GroupService.Serializers.class,
+            InspectionService.name,
+            InspectionService.Serializers.class,
             TransactionService.name,
             TransactionService.Serializers.class,
             SecurityService.name,

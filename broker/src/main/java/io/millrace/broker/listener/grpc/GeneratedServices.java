@@ -25,6 +25,10 @@ import io.millrace.protocol.v1.GroupService;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.GroupServicePowerApi;
 import io.millrace.protocol.v1.GroupServicePowerApiHandlerFactory;
+import io.millrace.protocol.v1.InspectionService;
+import io.millrace.protocol.v1.InspectionServiceGrpc;
+import io.millrace.protocol.v1.InspectionServicePowerApi;
+import io.millrace.protocol.v1.InspectionServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.MessageService;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.MessageServicePowerApi;
@@ -126,6 +130,12 @@ final class GeneratedServices {
                         GroupService.description,
                         GroupServicePowerApi.class,
                         GroupServicePowerApiHandlerFactory::create,
+                        handlers);
+            case InspectionServiceGrpc.SERVICE_NAME ->
+                create(
+                        InspectionService.description,
+                        InspectionServicePowerApi.class,
+                        InspectionServicePowerApiHandlerFactory::create,
                         handlers);
             case MessageServiceGrpc.SERVICE_NAME ->
                 create(

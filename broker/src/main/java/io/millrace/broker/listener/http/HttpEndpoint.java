@@ -57,11 +57,6 @@ record HttpEndpoint(
                 .returning(type);
     }
 
-    /** Creates a GET endpoint whose JSON content is computed asynchronously. */
-    static <T> HttpEndpoint asyncJson(String path, Class<T> type, Function<Request, CompletionStage<T>> content) {
-        return get(path, request -> content.apply(request).thenApply(Json::ok)).returning(type);
-    }
-
     static HttpEndpoint get(String path, Handler handler) {
         return new HttpEndpoint(HttpMethods.GET, path, false, Optional.empty(), Optional.empty(), handler);
     }

@@ -32,23 +32,12 @@ final class Json {
                     .disable(JsonFactory.Feature.INTERN_FIELD_NAMES) // slow for colliding names
                     .streamReadConstraints(LIMITS)
                     .build())
-            .setAnnotationIntrospector(new AllProperties())
             .registerModule(new Jdk8Module())
             .registerModule(new JavaTimeModule())
             .registerModule(new SimpleModule().addSerializer(Message.class, new ProtoJson.Serializer()))
             .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
             .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
             .enable(SerializationFeature.INDENT_OUTPUT);
-
-    /** A response has every field, including those that are omitted between brokers for older versions. */
-    private static final class AllProperties extends JacksonAnnotationIntrospector {
-        private static final long serialVersionUID = 1;
-
-        @Override
-        public JsonInclude.Value findPropertyInclusion(Annotated property) {
-            return JsonInclude.Value.empty();
-        }
-    }
 
     private Json() {}
 

@@ -34,19 +34,13 @@ final class JsonSchemas {
         RESPONSE
     }
 
-    private static final Map<Class<?>, ObjectNode> SCALARS = Map.ofEntries(
-            Map.entry(boolean.class, type("boolean")),
-            Map.entry(int.class, type("integer")),
-            Map.entry(Integer.class, type("integer")),
-            Map.entry(OptionalInt.class, nullable(type("integer"))),
-            Map.entry(long.class, type("integer").put("format", "int64")),
-            Map.entry(Long.class, type("integer").put("format", "int64")),
-            Map.entry(double.class, type("number")),
-            Map.entry(Double.class, type("number")),
-            Map.entry(String.class, type("string")),
-            Map.entry(UUID.class, type("string").put("format", "uuid")),
-            Map.entry(Instant.class, type("string").put("format", "date-time")),
-            Map.entry(Object.class, any()));
+    private static final Map<Class<?>, ObjectNode> SCALARS = Map.of(
+            boolean.class, type("boolean"),
+            int.class, type("integer"),
+            long.class, type("integer").put("format", "int64"),
+            Long.class, type("integer").put("format", "int64"),
+            String.class, type("string"),
+            Instant.class, type("string").put("format", "date-time"));
 
     private final ObjectNode components;
     private final ProtoComments comments;
@@ -102,9 +96,7 @@ final class JsonSchemas {
 
     private ObjectNode ofType(JavaType type) {
         Class<?> raw = type.getRawClass();
-        if (raw == Optional.class) {
-            return nullable(ofType(type.containedType(0)));
-        } else if (type.isCollectionLikeType()) {
+        if (type.isCollectionLikeType()) {
             return arrayOf(ofType(type.getContentType()));
         } else if (type.isMapLikeType()) {
             return mapOf(ofType(type.getContentType()));
@@ -113,7 +105,7 @@ final class JsonSchemas {
                     .map(constant -> ((Enum<?>) constant).name())
                     .toList());
         } else if (raw.isRecord()) {
-            return ofRecord(raw, List.of());
+            return ofRecord(raw);
         } else if (Message.class.isAssignableFrom(raw)) {
             Message empty = Internal.getDefaultInstance(raw.asSubclass(Message.class));
             return ofMessage(empty.getDescriptorForType(), Use.RESPONSE);
@@ -122,24 +114,19 @@ final class JsonSchemas {
                 .deepCopy();
     }
 
-    private ObjectNode ofRecord(Class<?> record, List<String> ignored) {
+    private ObjectNode ofRecord(Class<?> record) {
         String name =
                 record.getName().substring(record.getPackageName().length() + 1).replace('$', '.');
         return component(name, object -> {
             for (BeanPropertyDefinition property : Json.properties(record)) {
-                if (!ignored.contains(property.getName())) {
-                    addProperty(object, property.getName(), ofProperty(property), Use.RESPONSE);
-                }
+                addProperty(object, property.getName(), ofProperty(property), Use.RESPONSE);
             }
         });
     }
 
     private ObjectNode ofProperty(BeanPropertyDefinition property) {
         Method getter = property.getGetter().getAnnotated();
-        JsonIgnoreProperties ignored = getter.getAnnotation(JsonIgnoreProperties.class);
-        ObjectNode value = ignored == null
-                ? ofType(property.getPrimaryType())
-                : ofRecord(getter.getReturnType(), List.of(ignored.value()));
+        ObjectNode value = ofType(property.getPrimaryType());
         return getter.getAnnotatedReturnType().isAnnotationPresent(Nullable.class) ? nullable(value) : value;
     }
 

@@ -59,7 +59,6 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
     /** Returns the endpoints of the OpenAPI document. Confluent specifies those of the schema registry. */
     static List<HttpEndpoint> endpoints(ManagementBackend.Components components) {
         List<HttpEndpoint> all = new ArrayList<>(ProbeEndpoints.endpoints(components));
-        all.addAll(ClusterEndpoints.endpoints(components.apis()));
         all.addAll(ProcessEndpoints.endpoints(components.apis()));
         all.addAll(components.sessions().endpoints());
         all.addAll(RecordEndpoints.endpoints(components.apis()));

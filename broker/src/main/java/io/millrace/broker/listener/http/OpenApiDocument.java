@@ -2,6 +2,7 @@ package io.millrace.broker.listener.http;
 
 import akka.http.javadsl.model.ContentType;
 import akka.http.javadsl.model.ContentTypes;
+import akka.http.javadsl.model.HttpMethods;
 import akka.http.javadsl.model.HttpResponse;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -19,6 +20,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +32,7 @@ import org.jspecify.annotations.Nullable;
 final class OpenApiDocument {
     private static final ContentType YAML = ContentTypes.parse("application/yaml; charset=utf-8");
     private static final Pattern PATH_PARAMETER = Pattern.compile("\\{(\\w+)}");
+    private static final Set<String> INTEGER_PARAMETERS = Set.of("broker", "partition");
 
     private final List<HttpEndpoint> endpoints;
     private @Nullable String yaml;
@@ -71,7 +74,10 @@ final class OpenApiDocument {
             ObjectNode path = document.withObjectProperty("paths").withObjectProperty(endpoint.path());
             ObjectNode operation = path.putObject(endpoint.method().name().toLowerCase(Locale.ROOT));
             operation.putArray("tags").add(tag(endpoint));
-            endpoint.rpc().ifPresent(rpc -> describe(operation, rpc, comments.of(rpc), schemas));
+            endpoint.rpc().ifPresent(rpc -> describe(operation, rpc, comments.of(rpc)));
+            if (endpoint.method().equals(HttpMethods.POST)) {
+                endpoint.rpc().ifPresent(rpc -> addBody(operation, rpc, schemas));
+            }
             PATH_PARAMETER.matcher(endpoint.path()).results().forEach(name -> addParameter(operation, name.group(1)));
             ObjectNode success =
                     operation.putObject("responses").putObject("200").put("description", "Success");
@@ -90,26 +96,27 @@ final class OpenApiDocument {
         return endpoint.isChange() ? "changes" : "cluster";
     }
 
-    private static void describe(ObjectNode operation, MethodDescriptor rpc, String comment, JsonSchemas schemas) {
+    private static void describe(ObjectNode operation, MethodDescriptor rpc, String comment) {
         String name = rpc.getName();
         String firstSentence = comment.replace('\n', ' ').replaceFirst("\\.( .*)?$", "");
         operation.put("operationId", Character.toLowerCase(name.charAt(0)) + name.substring(1));
         operation.put("summary", firstSentence + " (" + rpc.getService().getName() + "." + name + ")");
         operation.put("description", comment);
-        HttpBinding binding = rpc.getOptions().getExtension(Http.http);
-        if (binding.hasPost()) {
-            ObjectNode body = jsonContent(operation.putObject("requestBody").put("required", true));
-            body.set("schema", schemas.ofMessage(rpc.getInputType(), JsonSchemas.Use.REQUEST));
-            if (!binding.getExample().isEmpty()) {
-                body.set("example", Json.read(binding.getExample(), JsonNode.class));
-            }
+    }
+
+    private static void addBody(ObjectNode operation, MethodDescriptor rpc, JsonSchemas schemas) {
+        ObjectNode body = jsonContent(operation.putObject("requestBody").put("required", true));
+        body.set("schema", schemas.ofMessage(rpc.getInputType(), JsonSchemas.Use.REQUEST));
+        String example = rpc.getOptions().getExtension(Http.http).getExample();
+        if (!example.isEmpty()) {
+            body.set("example", Json.read(example, JsonNode.class));
         }
     }
 
     private static void addParameter(ObjectNode operation, String name) {
         ObjectNode parameter = operation.withArrayProperty("parameters").addObject();
         parameter.put("name", name).put("in", "path").put("required", true);
-        parameter.putObject("schema").put("type", "string");
+        parameter.putObject("schema").put("type", INTEGER_PARAMETERS.contains(name) ? "integer" : "string");
     }
 
     private static ObjectNode jsonContent(ObjectNode body) {

@@ -5,14 +5,13 @@ import akka.http.javadsl.model.HttpResponse;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.requests.Apis;
-import io.millrace.requests.inspection.Views;
 import io.millrace.requests.request.AccessControl;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** The endpoints about the process itself: configuration, loggers and threads. */
+/** The endpoints about the process itself: loggers and threads. */
 final class ProcessEndpoints {
 
     private ProcessEndpoints() {}
@@ -20,8 +19,6 @@ final class ProcessEndpoints {
     static List<HttpEndpoint> endpoints(Apis apis) {
         AccessControl access = apis.access();
         return List.of(
-                HttpEndpoint.json("/api/v1/configuration", Views.Configuration.class, request -> apis.inspection()
-                        .configuration(request.caller())),
                 HttpEndpoint.json("/api/v1/loggers", LogLevels.Page.class, request -> {
                     access.require(request.caller(), Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
                     return LogLevels.page();

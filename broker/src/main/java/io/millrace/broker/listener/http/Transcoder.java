@@ -19,25 +19,28 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
+import java.util.stream.Stream;
 
 /** The translation of an RPC to the HTTP endpoint that its {@code http} option declares. See {@code http.proto}. */
 final class Transcoder {
     private Transcoder() {}
 
-    /** Returns the endpoint of each RPC in the {@link RpcTable} that has an {@code http} option. */
+    /** Returns the endpoints of each RPC in the {@link RpcTable} that has an {@code http} option. */
     static List<HttpEndpoint> endpoints(Apis apis) {
         return RpcTable.SERVICES.stream()
                 .flatMap(service -> RpcTable.of(service, apis).stream())
                 .filter(binding -> descriptorOf(binding.method()).getOptions().hasExtension(Http.http))
-                .map(Transcoder::endpoint)
+                .flatMap(Transcoder::endpointsOf)
                 .toList();
     }
 
-    private static <Q extends Message, R extends Message> HttpEndpoint endpoint(RpcBinding<Q, R> binding) {
-        Class<?> responseType =
-                prototype(binding.method().getResponseMarshaller()).getClass();
-        return endpoint(
-                binding.method(), responseType, binding.handler().andThen(response -> response.thenApply(Json::ok)));
+    private static <Q extends Message, R extends Message> Stream<HttpEndpoint> endpointsOf(RpcBinding<Q, R> rpc) {
+        HttpBinding first = bindingOf(rpc.method());
+        Class<?> responseType = prototype(rpc.method().getResponseMarshaller()).getClass();
+        BiFunction<Q, RequestContext, CompletionStage<HttpResponse>> handler =
+                rpc.handler().andThen(response -> response.thenApply(Json::ok));
+        return Stream.concat(Stream.of(first), first.getAdditionalBindingsList().stream())
+                .map(binding -> endpoint(rpc.method(), binding, responseType, handler));
     }
 
     /** Creates an endpoint whose handler builds the response itself, with a body of the given type. */
@@ -45,17 +48,20 @@ final class Transcoder {
             MethodDescriptor<Q, ?> method,
             Class<?> responseType,
             BiFunction<Q, RequestContext, CompletionStage<HttpResponse>> handler) {
-        Descriptors.MethodDescriptor rpc = descriptorOf(method);
-        if (!rpc.getOptions().hasExtension(Http.http)) {
-            throw new IllegalArgumentException(rpc.getFullName() + " has no http option");
-        }
-        HttpBinding binding = rpc.getOptions().getExtension(Http.http);
+        return endpoint(method, bindingOf(method), responseType, handler);
+    }
+
+    private static <Q extends Message> HttpEndpoint endpoint(
+            MethodDescriptor<Q, ?> method,
+            HttpBinding binding,
+            Class<?> responseType,
+            BiFunction<Q, RequestContext, CompletionStage<HttpResponse>> handler) {
         Q empty = prototype(method.getRequestMarshaller());
         return new HttpEndpoint(
                 binding.hasPost() ? HttpMethods.POST : HttpMethods.GET,
                 binding.hasPost() ? binding.getPost() : binding.getGet(),
                 !method.isSafe(),
-                Optional.of(rpc),
+                Optional.of(descriptorOf(method)),
                 Optional.of(responseType),
                 http -> handler.apply(request(empty, binding, http), http.caller()));
     }
@@ -78,6 +84,14 @@ final class Transcoder {
             throw new RequestError.InvalidRequest(field.getName(), "must be a number").asException();
         }
         return Integer.valueOf(parameter);
+    }
+
+    private static HttpBinding bindingOf(MethodDescriptor<?, ?> method) {
+        Descriptors.MethodDescriptor rpc = descriptorOf(method);
+        if (!rpc.getOptions().hasExtension(Http.http)) {
+            throw new IllegalArgumentException(rpc.getFullName() + " has no http option");
+        }
+        return rpc.getOptions().getExtension(Http.http);
     }
 
     private static Descriptors.MethodDescriptor descriptorOf(MethodDescriptor<?, ?> method) {

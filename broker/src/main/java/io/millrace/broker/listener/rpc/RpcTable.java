@@ -6,6 +6,7 @@ import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.BackupServiceGrpc;
 import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.GroupServiceGrpc;
+import io.millrace.protocol.v1.InspectionServiceGrpc;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.QueueServiceGrpc;
 import io.millrace.protocol.v1.RouteServiceGrpc;
@@ -35,6 +36,7 @@ public final class RpcTable {
             BackupServiceGrpc.SERVICE_NAME,
             ClusterServiceGrpc.SERVICE_NAME,
             GroupServiceGrpc.SERVICE_NAME,
+            InspectionServiceGrpc.SERVICE_NAME,
             MessageServiceGrpc.SERVICE_NAME,
             QueueServiceGrpc.SERVICE_NAME,
             RouteServiceGrpc.SERVICE_NAME,
@@ -59,6 +61,7 @@ public final class RpcTable {
             case BackupServiceGrpc.SERVICE_NAME -> backupService(apis);
             case ClusterServiceGrpc.SERVICE_NAME -> clusterService(apis);
             case GroupServiceGrpc.SERVICE_NAME -> groupService(apis);
+            case InspectionServiceGrpc.SERVICE_NAME -> inspectionService(apis);
             case MessageServiceGrpc.SERVICE_NAME -> messageService(apis);
             case QueueServiceGrpc.SERVICE_NAME -> queueService(apis);
             case RouteServiceGrpc.SERVICE_NAME -> routeService(apis);
@@ -88,7 +91,7 @@ public final class RpcTable {
                 bind(AdminServiceGrpc.getUndrainBrokerMethod(), apis.clusterAdmin()::undrainBroker),
                 bind(AdminServiceGrpc.getUnregisterBrokerMethod(), apis.clusterAdmin()::unregisterBroker),
                 bind(AdminServiceGrpc.getAlterBrokerConfigMethod(), apis.clusterAdmin()::alterBrokerConfig),
-                bind(AdminServiceGrpc.getDescribeBrokerConfigMethod(), apis.clusterAdmin()::describeBrokerConfig),
+                bind(AdminServiceGrpc.getDescribeBrokerConfigMethod(), apis.inspection()::describeBrokerConfig),
                 bind(AdminServiceGrpc.getCheckBrokerStopMethod(), apis.stopCheck()::checkBrokerStop),
                 bind(AdminServiceGrpc.getListBrokersMethod(), apis.clusterAdmin()::listBrokers),
                 bind(AdminServiceGrpc.getDescribeFeaturesMethod(), apis.clusterAdmin()::describeFeatures),
@@ -140,6 +143,21 @@ public final class RpcTable {
                 bind(GroupServiceGrpc.getListGroupsMethod(), apis.groups()::listGroups),
                 bind(GroupServiceGrpc.getDescribeGroupMethod(), apis.groups()::describeGroup),
                 bind(GroupServiceGrpc.getDeleteGroupMethod(), apis.groups()::deleteGroup));
+    }
+
+    private static List<RpcBinding<?, ?>> inspectionService(Apis apis) {
+        return List.of(
+                bind(InspectionServiceGrpc.getGetClusterStatusMethod(), apis.inspection()::getClusterStatus),
+                bind(InspectionServiceGrpc.getGetTrafficHistoryMethod(), apis.inspection()::getTrafficHistory),
+                bind(InspectionServiceGrpc.getDescribeControllerMethod(), apis.inspection()::describeController),
+                bind(InspectionServiceGrpc.getDescribeMetadataGroupMethod(), apis.inspection()::describeMetadataGroup),
+                bind(InspectionServiceGrpc.getDescribePartitionMethod(), apis.inspection()::describePartition),
+                bind(InspectionServiceGrpc.getDescribeTopicSettingsMethod(), apis.inspection()::describeTopicSettings),
+                bind(InspectionServiceGrpc.getDescribeTopicDiskMethod(), apis.inspection()::describeTopicDisk),
+                bind(InspectionServiceGrpc.getDescribeBrokerDiskMethod(), apis.inspection()::describeBrokerDisk),
+                bind(InspectionServiceGrpc.getListBrokerTopicsMethod(), apis.inspection()::listBrokerTopics),
+                bind(InspectionServiceGrpc.getListShardRegionsMethod(), apis.inspection()::listShardRegions),
+                bind(InspectionServiceGrpc.getDescribeShardRegionMethod(), apis.inspection()::describeShardRegion));
     }
 
     private static List<RpcBinding<?, ?>> messageService(Apis apis) {

@@ -100,8 +100,6 @@ function StoredTopics({ id }) {
     <//>`;
 }
 
-const textOf = value => typeof value === 'object' ? JSON.stringify(value) : `${value}`;
-
 function BrokerSettings({ id }) {
   const state = useLoad(() => get('brokers', id, 'configuration'), [], 5000);
   const [withDefaults, setWithDefaults] = useState(true);
@@ -112,7 +110,7 @@ function BrokerSettings({ id }) {
         tools=${html`<${Check} label="Hide defaults" onChange=${event => setWithDefaults(!event.target.checked)} />`}
         columns=${[
           ['Name', one => one.key],
-          ['Value', one => textOf(one.value), text => html`<code class="value">${text}</code>`],
+          ['Value', one => one.value, text => html`<code class="value">${text}</code>`],
           ['Source', one => words(one.origin), source],
           ['', one => one.live && html`<${Override} brokerId=${+id} setting=${one} />`],
         ]} />`)}
@@ -134,7 +132,7 @@ function Override({ brokerId, setting: { key, value, origin, location } }) {
         <p>This removes the override for ${location}.</p>
       <//>`}
     <${Action} label="Edit" title="Edit ${key}" run=${form => alter(form.scope, { settings: { [key]: form.value } })}>
-      <${Field} label="Value" name="value" initial=${`${value}`} required />
+      <${Field} label="Value" name="value" initial=${value} required />
       <${Field} label="Apply to" name="scope" options=${{ all: 'All brokers', one: `Broker ${brokerId}` }}
         initial=${current} hint="An override for one broker takes precedence over one for all brokers." />
     <//>`;

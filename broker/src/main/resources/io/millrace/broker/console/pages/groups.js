@@ -21,6 +21,8 @@ function GroupList({ lags }) {
     <//><//>`;
 }
 
+const partitionCount = topics => sum(topics, topic => topic.partitions.length);
+
 function Group({ group }) {
   const description = useLoad(() => get('groups', group));
   const actions = description.data && html`
@@ -42,8 +44,8 @@ function Group({ group }) {
             ['Client', one => one.clientId],
             ['Host', one => one.clientHost],
             ['Subscription', one => one.subscription.pattern || one.subscription.topics],
-            ['Partitions', one => one.assignment.length],
-            ['Revoking', one => one.revoking.length],
+            ['Partitions', one => partitionCount(one.assignment)],
+            ['Revoking', one => partitionCount(one.revoking)],
           ]} />
         <//>
         <${Card} title="Offsets">

@@ -2,10 +2,11 @@ import { change, get, query, useLoad } from '../api.js';
 import { count, plural, sentence, words } from '../format.js';
 import { Action, badge, Card, html, loaded, Page, Table, Warnings } from '../ui.js';
 
+/** These fit both a planned move and a reassignment in progress. */
 const MOVE_COLUMNS = [
   ['Partition', move => `${move.topic}-${move.partition}`],
-  ['From', move => move.from],
-  ['To', move => move.to],
+  ['From', move => move.from ?? move.replicas],
+  ['To', move => move.to ?? move.target],
 ];
 
 export function Operations({ status }) {

@@ -16,7 +16,7 @@ export const Overview = ({ status }) => html`
     return html`
       ${health === 'HEALTHY' && !status.error && html`<p class="notice good">No broker reports a problem.</p>`}
       <${Warnings} of=${silent.map(({ id }) => `Broker ${id} did not report in time, so its figures are missing.`)} />
-      ${problems.map(problem => html`<${Problem} key=${problem.problem} ...${problem} />`)}
+      ${problems.map(problem => html`<${Problem} key=${problem.name} ...${problem} />`)}
       <${Facts} of=${{
         'Brokers up': `${brokers.filter(broker => broker.alive).length} of ${brokers.length}`,
         'Partitions online': count(sum(statistics, one => one.leaders)),
@@ -67,9 +67,9 @@ function shadeIncomplete(plot, points) {
   ctx.restore();
 }
 
-const Problem = ({ problem, severity, since, remedy, affected, isPartial }) => html`
+const Problem = ({ name, severity, sinceMillis, remedy, affected, isPartial }) => html`
   <div class="notice ${severity === 'CRITICAL' ? 'bad' : 'warning'}">
-    <strong>${words(problem)}</strong> <span class="muted">since ${time(since)}</span>
+    <strong>${words(name)}</strong> <span class="muted">since ${time(sinceMillis)}</span>
     <p>${remedy}</p>
     <details>
       <summary>${isPartial && 'At least '}${affected.length} affected</summary>

@@ -13,8 +13,9 @@ export function Partition({ topic, partition }) {
     <${Page} title="Partition ${partition}" parents=${[['Topics', 'topics'], [topic, 'topics', topic, 'partitions']]}
       actions=${html`<a href=${href(['topics', topic, 'messages'], { partition })}>Browse messages</a>`}>
       ${loaded(state, data => {
-        const replicas = Object.entries(data.replicas)
-          .map(([id, status]) => ({ ...status, id: +id, peer: data.peers.find(peer => peer.brokerId === +id) }));
+        const replicas = [...Object.keys(data.replicas).map(Number), ...data.unresponsiveBrokers]
+          .sort((a, b) => a - b)
+          .map(id => ({ ...data.replicas[id], id, peer: data.peers.find(peer => peer.brokerId === id) }));
         const problems = replicas.filter(one => one.problem ?? one.corruption);
         return html`
           <${Warnings} of=${problems.map(one => `Broker ${one.id}: ${one.problem ?? one.corruption}`)} />

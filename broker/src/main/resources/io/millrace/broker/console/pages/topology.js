@@ -10,6 +10,8 @@ export const isInternal = topic =>
 
 export function Topology({ status }) {
   const topics = useLoad(() => get('topics'), [], 1500);
+  const moves = useLoad(() => get('reassignments'), [], 1500).data?.reassignments ?? [];
+  const targets = new Map(moves.map(move => [`${move.topic}-${move.partition}`, move.target]));
   const controller = useLoad(() => get('controller'));
   const [text, setText] = useState('');
   const [internal, setInternal] = useState(false);
@@ -26,8 +28,8 @@ export function Topology({ status }) {
       </div>
       ${loaded(status, ({ brokers, controllerId, problems }) => loaded(topics, data => {
         const shown = data.topics.filter(topic => topic.name.includes(text) && (internal || !isInternal(topic)));
-        const replicas = Map.groupBy(shown.flatMap(replicasOf), replica => replica.broker);
-        const links = problems.find(({ problem }) => problem === 'LINK_DOWN')?.affected ?? [];
+        const replicas = Map.groupBy(shown.flatMap(topic => replicasOf(topic, targets)), replica => replica.broker);
+        const links = problems.find(({ name }) => name === 'LINK_DOWN')?.affected ?? [];
         return html`
           <${Warnings} of=${links.map(({ subject, detail }) => `The ${subject} is down: ${detail}.`)} />
           <div class="racks">${[...Map.groupBy(brokers, broker => broker.rack)].map(([rack, members]) => html`
@@ -50,8 +52,8 @@ export function Topology({ status }) {
     <//>`;
 }
 
-const replicasOf = topic => topic.partitions.flatMap(({ partition, replicas, target, leader }) =>
-  [...new Set([...replicas, ...target ?? []])].map(broker => {
+const replicasOf = (topic, targets) => topic.partitions.flatMap(({ partition, replicas, leader }) =>
+  [...new Set([...replicas, ...targets.get(`${topic.name}-${partition}`) ?? []])].map(broker => {
     const asFollower = replicas.includes(broker) ? 'follower' : 'joining';
     const role = leader === null ? 'offline' : leader === broker ? 'leader' : asFollower;
     return { topic: topic.name, partition, broker, role };

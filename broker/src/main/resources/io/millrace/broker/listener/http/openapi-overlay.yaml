@@ -81,14 +81,6 @@ paths:
         "503":
           description: Some requests are not served (CRITICAL)
           content: {application/json: {schema: {$ref: "#/components/schemas/HealthReport"}}}
-  /api/v1/status:
-    get:
-      operationId: status
-      summary: Get the health, traffic and consumer lag of each broker that responds within two seconds
-  /api/v1/history:
-    get:
-      operationId: history
-      summary: Get the cluster's traffic and consumer lag for the last hour, or since this broker started
   /api/v1/login:
     post:
       tags: [security]
@@ -106,82 +98,6 @@ paths:
       summary: End the browser session of this request
       requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false}}}}
       responses: {"200": {content: {application/json: {schema: {type: object, additionalProperties: false}}}}}
-  /api/v1/brokers:
-    get: {operationId: brokers, summary: List the brokers and whether this broker can reach them}
-  /api/v1/brokers/{broker}/disk:
-    get:
-      operationId: brokerDisk
-      summary: Get the data directory of any broker, with the size and the free space of its disk
-      description: Fails with BROKER_UNREACHABLE if that broker does not respond within five seconds.
-      parameters: [{name: broker, in: path, required: true, schema: {type: integer}}]
-  /api/v1/brokers/{broker}/topics:
-    get:
-      operationId: brokerTopics
-      summary: List the topics that have replicas on a broker, with their sizes there, the largest first
-      description: The list omits the topics that the caller may not describe.
-      parameters: [{name: broker, in: path, required: true, schema: {type: integer}}]
-  /api/v1/brokers/{broker}/configuration:
-    get:
-      operationId: brokerConfiguration
-      summary: List the settings of any broker, as its own /api/v1/configuration does
-      description: Fails with BROKER_UNREACHABLE if that broker does not respond within five seconds.
-      parameters: [{name: broker, in: path, required: true, schema: {type: integer}}]
-  /cluster/shards:
-    get:
-      operationId: shards
-      summary: Get the host of the controller singleton, and the sharded replicas of every broker
-      description: The state and the role of a replica that does not respond within two seconds are null.
-  /cluster/shards/{entityType}:
-    get: {operationId: shardRegion, summary: "Get the sharded replicas of one broker, such as those of replica-2"}
-  /api/v1/voters:
-    get: {operationId: voters, summary: List the metadata voters and any change in progress (AdminService.ListVoters)}
-  /api/v1/controller:
-    get:
-      operationId: controller
-      summary: Get the controller's location, the reassignments in progress and its recent decisions
-  /api/v1/metadata:
-    get:
-      operationId: metadata
-      summary: Get the current state of the metadata Raft group from each of its replicas
-      description: >-
-        A replica that does not respond within two seconds is null. Brokers that are not metadata voters are learners.
-  /api/v1/disk:
-    get: {tags: [process], operationId: disk, summary: Get the free space on the disk of this broker's data directory}
-  /api/v1/topics:
-    get:
-      operationId: topics
-      summary: List all topics, including internal topics
-  /api/v1/topics/{topic}:
-    get: {operationId: topic, summary: Get a topic}
-  /api/v1/topics/{topic}/settings:
-    get:
-      operationId: topicSettings
-      summary: List the effective value of every setting of a topic, with its default and its description
-      description: A default includes the cluster's overrides, and the settings of the broker that responds.
-  /api/v1/topics/{topic}/disk:
-    get: {operationId: topicDisk, summary: Get a topic's current disk usage from its replicas}
-  /api/v1/topics/{topic}/partitions/{partition}:
-    get:
-      operationId: partition
-      summary: Get the current state of a partition from each of its replicas
-      description: A replica that does not respond within two seconds is null.
-      parameters:
-        - {name: topic, in: path, required: true, schema: {type: string}}
-        - {name: partition, in: path, required: true, schema: {type: integer, minimum: 0}}
-  /api/v1/groups:
-    get: {operationId: groups, summary: List all consumer groups}
-  /api/v1/groups/{group}:
-    get:
-      operationId: group
-      summary: Get a consumer group with its members, offsets and lag
-  /api/v1/configuration:
-    get:
-      tags: [process]
-      operationId: configuration
-      summary: List this broker's settings and the source of each value
-      description: >-
-        Lists all Millrace settings, and the Akka settings that were set explicitly. No Millrace setting is secret. The
-        values of library settings whose names suggest a password are hidden.
   /api/v1/loggers:
     get: {tags: [process], operationId: loggers, summary: List the loggers that have an explicit level}
     post:
@@ -210,6 +126,10 @@ paths:
         Each result has either JSON text or a problem. The results share 131,072 characters equally, and longer JSON is
         truncated.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Payloads"}}}}
+  # Additional bindings, which need operation ids of their own.
+  /api/v1/configuration: {get: {tags: [process], operationId: configuration}}
+  /api/v1/disk: {get: {tags: [process], operationId: disk}}
+  /api/v1/topics/{topic}: {get: {operationId: topic}}
   # RPCs that differ in HTTP.
   /api/v1/features: {get: {operationId: features}}
   /api/v1/actions/abort-transaction: {post: {operationId: abortTransaction}}
@@ -235,8 +155,7 @@ components:
       description: |
         The request failed. The reason and its data are defined in protocol/src/main/proto/millrace/v1/errors.proto.
         These reasons exist only in HTTP: NOT_FOUND, METHOD_NOT_ALLOWED, CHANGES_NOT_ALLOWED, UNSUPPORTED_MEDIA_TYPE,
-        BODY_TOO_LARGE, BODY_TOO_SLOW, UNKNOWN_LOGGER, NOT_SUPPORTED, HOST_NOT_ALLOWED, ORIGIN_NOT_ALLOWED,
-        BROKER_UNREACHABLE.
+        BODY_TOO_LARGE, BODY_TOO_SLOW, UNKNOWN_LOGGER, NOT_SUPPORTED, HOST_NOT_ALLOWED, ORIGIN_NOT_ALLOWED.
 
         - 400: The request is invalid.
         - 403: The API is read-only, the request came from a web page or names a foreign host, or it is not authorized.
@@ -277,22 +196,3 @@ components:
     ProbeEndpoints.Ready: {properties: {status: {enum: [READY, NOT_READY]}}}
     ErrorResponses.ErrorBody: {properties: {reason: {pattern: "^[A-Z_]+$"}, message: {minLength: 1}}}
     HealthReport.Group: {properties: {remedy: {minLength: 1}, affected: {description: The first 100 entries}}}
-    Traffic: {description: Totals since the broker started. The histogram is cumulative}
-    TrafficRates: {description: Records and bytes per second. The produce latency is null without requests}
-    TrafficHistory.Sample: {description: The rates omit the brokers that did not report or have restarted}
-    StatusExchange.GroupLag: {description: One of the 200 largest lags of the groups that the broker coordinates}
-    Views.Disk: {description: "LOW: leaders reject produce requests. EXHAUSTED: followers also stop appending"}
-    Views.BrokerTopic: {description: The log sizes of the replicas that responded. Indexes are not included}
-    Views.TopicDisk: {description: The log sizes of the replicas that responded. Indexes are not included}
-    Views.ActiveReassignments: {properties: {moves: {description: The first 100 entries}}}
-    Views.MetadataPage: {description: From the leader or else from the replica with the highest commit index}
-    Views.PartitionPage: {description: From the leader or else from the replica with the highest commit index}
-    ControllerReply.Description: {properties: {phase: {enum: [CLAIMING, ACTIVE, FENCED]}}}
-    PartitionStatus:
-      properties:
-        state: {enum: [RECOVERING, REBUILDING, RUNNING, FAILED]}
-        role: {enum: [FOLLOWER, PRE_CANDIDATE, CANDIDATE, LEADER]}
-    ConfiguredValue:
-      properties:
-        value: {type: [string, number, boolean, array]}
-        live: {description: Whether the setting can be changed without a restart (alter-broker-config)}

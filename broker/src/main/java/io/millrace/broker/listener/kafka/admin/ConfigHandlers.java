@@ -385,7 +385,7 @@ final class ConfigHandlers {
     }
 
     private CompletionStage<DescribeBrokerConfigResponse> describeBroker(RequestContext context) {
-        return apis.clusterAdmin().describeBrokerConfig(DescribeBrokerConfigRequest.getDefaultInstance(), context);
+        return apis.inspection().describeBrokerConfig(DescribeBrokerConfigRequest.getDefaultInstance(), context);
     }
 
     /** Returns empty for the empty name, which stands for all brokers. */

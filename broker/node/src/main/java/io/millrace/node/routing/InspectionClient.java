@@ -22,7 +22,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /** Queries of partition status, for administrative APIs. Thread-safe. */
-public final class InspectionService {
+public final class InspectionClient {
     private static final int REPLICAS_MAX = 32_768;
 
     /** The fixed cost of an inspection, in replicas. */
@@ -44,7 +44,7 @@ public final class InspectionService {
      * @param spawn spawns an actor in the broker's actor system
      * @param executor continues the requests of clients, so that they do not run inside an actor
      */
-    public InspectionService(
+    public InspectionClient(
             LeaderView leaders,
             ActorRef<LeaderDirectory.Command> directory,
             ActorRef<ReplicaInspector.Command> inspector,
