@@ -132,7 +132,8 @@ class ManagementTest extends SingleBrokerTestBase {
                 HttpBinding binding = rpc.getOptions().getExtension(Http.http);
                 String operation = binding.hasPost() ? "POST " + binding.getPost() : "GET " + binding.getGet();
                 assertThat(endpoints).contains(operation);
-                binding.getAdditionalBindingsList().forEach(more -> assertThat(endpoints).contains("GET " + more.getGet()));
+                binding.getAdditionalBindingsList()
+                        .forEach(more -> assertThat(endpoints).contains("GET " + more.getGet()));
                 if (!binding.getExample().isEmpty()) {
                     openApi.checkRequest(operation, binding.getExample());
                 }

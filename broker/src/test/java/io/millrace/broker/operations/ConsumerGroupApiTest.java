@@ -367,7 +367,10 @@ class ConsumerGroupApiTest extends SingleBrokerTestBase {
 
         assertThat(broker.http("/api/v1/groups").body()).contains("\"" + group + "\"");
         String page = broker.http("/api/v1/groups/" + group).body();
-        assertThat(page).contains("\"GROUP_STATE_EMPTY\"").contains("\"lag\" : 1").contains("\"" + topic + "\"");
+        assertThat(page)
+                .contains("\"GROUP_STATE_EMPTY\"")
+                .contains("\"lag\" : 1")
+                .contains("\"" + topic + "\"");
         assertThat(broker.http("/api/v1/groups/none-such").statusCode()).isEqualTo(404);
     }
 
@@ -378,7 +381,9 @@ class ConsumerGroupApiTest extends SingleBrokerTestBase {
         var unused = groups.withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers))
                 .heartbeat(joining("a", newTopic(1)).build());
 
-        JsonNode member = new ObjectMapper().readTree(broker.http("/api/v1/groups/" + group).body()).at("/members/0");
+        JsonNode member = new ObjectMapper()
+                .readTree(broker.http("/api/v1/groups/" + group).body())
+                .at("/members/0");
 
         assertThat(member.path("clientId").asText()).isEqualTo("billing-3");
         assertThat(member.path("clientHost").asText()).isEqualTo("127.0.0.1");

@@ -404,8 +404,9 @@ class CliWithBrokersTest {
         }
         assertThat(convention.violations()).isEmpty();
 
-        for (JsonNode topic :
-                List.of(cliJson("topic describe json --json"), JSON.readTree(get(1, "/api/v1/topics/json")).path("topic"))) {
+        for (JsonNode topic : List.of(
+                cliJson("topic describe json --json"),
+                JSON.readTree(get(1, "/api/v1/topics/json")).path("topic"))) {
             assertThat(fieldNames(topic)).containsAll(fieldNames(created.path("topic")));
             assertThat(fieldNames(topic.at("/partitions/0")))
                     .containsAll(fieldNames(created.at("/topic/partitions/0")));

@@ -6,8 +6,6 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.cluster.controller.LeaderTransferClient;
-import io.millrace.node.config.BrokerSettings;
-import io.millrace.node.config.ConfiguredValue;
 import io.millrace.node.config.LiveSettings;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.LeaderView;
@@ -19,8 +17,6 @@ import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterBrokerConfigResponse;
 import io.millrace.protocol.v1.ChangeVoterRequest;
 import io.millrace.protocol.v1.ChangeVoterResponse;
-import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
-import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
 import io.millrace.protocol.v1.DescribeFeaturesRequest;
 import io.millrace.protocol.v1.DescribeFeaturesResponse;
 import io.millrace.protocol.v1.DrainBrokerRequest;
@@ -271,16 +267,13 @@ public final class ClusterAdminApi {
     public CompletionStage<ListBrokersResponse> listBrokers(ListBrokersRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         ClusterMetadata known = topics.metadata();
-        ListBrokersResponse.Builder response = ReassignmentConversions.brokers(known, leaders, alive, context.listener())
+        ListBrokersResponse.Builder response = ReassignmentConversions.brokers(
+                        known, leaders, alive, context.listener())
                 .setBrokerId(settings.get().brokerId());
         known.clusterId().ifPresent(response::setClusterId);
         known.controllerId().ifPresent(response::setControllerId);
         if (!request.getOmitBlockedReasons()) {
-            DrainBlockers blockers = new DrainBlockers(
-                    known, leaders, known.brokers().keySet().stream().filter(alive::test).collect(Collectors.toSet()));
-            for (var broker : response.getBrokersBuilderList()) {
-                blockers.of(broker.getBroker().getId(), access.visibleTopics(context)).ifPresent(broker::setBlockedReason);
-            }
+            ReassignmentConversions.addBlockedReasons(response, known, leaders, alive, access.visibleTopics(context));
         }
         return CompletableFuture.completedFuture(response.build());
     }

@@ -109,10 +109,7 @@ public final class ReassignmentConversions {
     }
 
     static ListBrokersResponse.Builder brokers(
-            ClusterMetadata metadata,
-            LeaderView leaders,
-            IntPredicate alive,
-            String listener) {
+            ClusterMetadata metadata, LeaderView leaders, IntPredicate alive, String listener) {
         Map<Integer, Integer> replicas = new HashMap<>();
         Map<Integer, Integer> led = new HashMap<>();
         Map<Integer, Integer> reassigning = new HashMap<>();
@@ -151,5 +148,21 @@ public final class ReassignmentConversions {
                     .setCapacityPercent((int) Math.round(100 * broker.capacity())));
         }
         return response;
+    }
+
+    /** Adds why each drain is blocked. That plans the reassignments of all draining brokers, which is expensive. */
+    static void addBlockedReasons(
+            ListBrokersResponse.Builder response,
+            ClusterMetadata metadata,
+            LeaderView leaders,
+            IntPredicate alive,
+            Predicate<String> visibleTopics) {
+        DrainBlockers blockers = new DrainBlockers(
+                metadata,
+                leaders,
+                metadata.brokers().keySet().stream().filter(alive::test).collect(Collectors.toSet()));
+        for (var broker : response.getBrokersBuilderList()) {
+            blockers.of(broker.getBroker().getId(), visibleTopics).ifPresent(broker::setBlockedReason);
+        }
     }
 }

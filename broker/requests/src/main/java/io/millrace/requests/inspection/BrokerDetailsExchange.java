@@ -19,7 +19,6 @@ import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.transport.PeerMessaging;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 

@@ -1,35 +1,25 @@
 package io.millrace.requests.inspection;
 
-import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.DynamicSettings;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.quorum.MetadataReplica;
-import io.millrace.coordinator.format.GroupReply;
-import io.millrace.coordinator.group.GroupCoordinatorClient;
-import io.millrace.coordinator.group.state.Member;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.ConfiguredValue;
 import io.millrace.node.config.LiveSettings;
 import io.millrace.node.error.ClusterError;
 import io.millrace.node.error.RequestError;
-import io.millrace.node.error.TopicError;
-import io.millrace.node.routing.ActiveReassignment;
 import io.millrace.node.routing.InspectionClient;
-import io.millrace.node.routing.Leader;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.DiskReport;
 import io.millrace.partition.hosting.ReplicaSharding;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.routing.ReplicaId;
-import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
-import io.millrace.protocol.v1.BrokerReport;
-import io.millrace.protocol.v1.BrokerTopic;
 import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
 import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
 import io.millrace.protocol.v1.DescribeBrokerDiskRequest;
@@ -49,7 +39,6 @@ import io.millrace.protocol.v1.GetTrafficHistoryRequest;
 import io.millrace.protocol.v1.GetTrafficHistoryResponse;
 import io.millrace.protocol.v1.ListBrokerTopicsRequest;
 import io.millrace.protocol.v1.ListBrokerTopicsResponse;
-import io.millrace.protocol.v1.ListGroupsRequest;
 import io.millrace.protocol.v1.ListShardRegionsRequest;
 import io.millrace.protocol.v1.ListShardRegionsResponse;
 import io.millrace.protocol.v1.RaftGroupStatus;
@@ -59,11 +48,8 @@ import io.millrace.requests.admin.AdminApi;
 import io.millrace.requests.admin.ConfigConversions;
 import io.millrace.requests.admin.ReassignmentConversions;
 import io.millrace.requests.admin.TopicSettingValue;
-import io.millrace.requests.group.ClassicGroupApi;
-import io.millrace.requests.group.GroupApi;
 import io.millrace.requests.health.HealthReport;
 import io.millrace.requests.health.HealthService;
-import io.millrace.requests.metadata.ReplicationWarnings;
 import io.millrace.requests.metadata.TopicLookup;
 import io.millrace.requests.metrics.StatusExchange;
 import io.millrace.requests.metrics.TrafficHistory;
@@ -72,26 +58,21 @@ import io.millrace.requests.request.RequestContext;
 import java.io.File;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiPredicate;
-import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import java.util.function.ToIntFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
@@ -196,7 +177,8 @@ public final class InspectionApi {
     public CompletionStage<DescribeBrokerConfigResponse> describeBrokerConfig(
             DescribeBrokerConfigRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
-        DynamicSettings overrides = request.getOmitOverrides() ? DynamicSettings.NONE : metadata().brokerSettings();
+        DynamicSettings overrides =
+                request.getOmitOverrides() ? DynamicSettings.NONE : metadata().brokerSettings();
         if (!request.hasBrokerId()) {
             BrokerSettings own = sources.settings().get();
             return CompletableFuture.completedFuture(
@@ -212,15 +194,20 @@ public final class InspectionApi {
     public CompletionStage<DescribeBrokerDiskResponse> describeBrokerDisk(
             DescribeBrokerDiskRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        int broker = request.hasBrokerId() ? registered(request.getBrokerId()) : sources.settings().get().brokerId();
-        return sources.brokerDetails().fetch(broker, false).thenApply(details -> InspectionConversions.disk(details.disk()));
+        int broker = request.hasBrokerId()
+                ? registered(request.getBrokerId())
+                : sources.settings().get().brokerId();
+        return sources.brokerDetails()
+                .fetch(broker, false)
+                .thenApply(details -> InspectionConversions.disk(details.disk()));
     }
 
     /** Returns what a broker stores of each topic that the caller may describe. Fails with {@code UNKNOWN_BROKER}. */
     public CompletionStage<ListBrokerTopicsResponse> listBrokerTopics(
             ListBrokerTopicsRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        List<ReplicaId> replicas = visibleReplicas(registered(request.getBrokerId()), context).toList();
+        List<ReplicaId> replicas =
+                visibleReplicas(registered(request.getBrokerId()), context).toList();
         return inspect(replicas).thenApply(statuses -> InspectionConversions.brokerTopics(replicas, statuses));
     }
 
@@ -255,8 +242,12 @@ public final class InspectionApi {
     public CompletionStage<RaftGroupStatus> describeMetadataGroup(
             DescribeMetadataGroupRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        return inspect(metadata().brokers().keySet().stream().map(MetadataReplica::idOn).toList())
-                .thenApply(statuses -> InspectionConversions.raftGroup(statuses).setTopic(MetadataReplica.TOPIC).build());
+        return inspect(metadata().brokers().keySet().stream()
+                        .map(MetadataReplica::idOn)
+                        .toList())
+                .thenApply(statuses -> InspectionConversions.raftGroup(statuses)
+                        .setTopic(MetadataReplica.TOPIC)
+                        .build());
     }
 
     /** The metadata group while it has a leader. */
@@ -279,7 +270,8 @@ public final class InspectionApi {
     /** Summarizes {@link #describeMetadataGroup}, or returns empty if the group has no leader. */
     public CompletionStage<Optional<Quorum>> metadataQuorum(RequestContext context) {
         return describeMetadataGroup(DescribeMetadataGroupRequest.getDefaultInstance(), context)
-                .thenApply(group -> Optional.of(group).filter(RaftGroupStatus::hasLeader).map(InspectionApi::quorum));
+                .thenApply(group ->
+                        Optional.of(group).filter(RaftGroupStatus::hasLeader).map(InspectionApi::quorum));
     }
 
     private static Quorum quorum(RaftGroupStatus group) {
@@ -291,8 +283,9 @@ public final class InspectionApi {
         }
         // The replicas respond at different times, so a follower can seem to be ahead of the leader.
         long leaderIndex = group.getReplicasOrThrow(group.getLeader()).getLastIndex();
-        group.getReplicasMap().forEach((broker, replica) ->
-                replicas.put(broker, new QuorumReplica(broker, Math.min(replica.getLastIndex(), leaderIndex), 0)));
+        group.getReplicasMap()
+                .forEach((broker, replica) -> replicas.put(
+                        broker, new QuorumReplica(broker, Math.min(replica.getLastIndex(), leaderIndex), 0)));
         return new Quorum(group.getLeader(), group.getTerm(), group.getCommitIndex(), List.copyOf(replicas.values()));
     }
 
@@ -300,11 +293,14 @@ public final class InspectionApi {
      * Returns the Raft status that each replica of a partition reports. Requires only {@code DESCRIBE} on the topic.
      * Fails with {@code UNKNOWN_TOPIC} or {@code UNKNOWN_PARTITION}.
      */
-    public CompletionStage<RaftGroupStatus> describePartition(DescribePartitionRequest request, RequestContext context) {
+    public CompletionStage<RaftGroupStatus> describePartition(
+            DescribePartitionRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.topic(request.getTopic()));
         TopicMetadata topic = sources.topics().topic(request.getTopic());
-        int partition = sources.topics().partition(topic, request.getPartition()).partition();
-        return inspect(replicasOf(topic, partition).toList()).thenApply(statuses -> InspectionConversions.raftGroup(statuses)
+        int partition =
+                sources.topics().partition(topic, request.getPartition()).partition();
+        return inspect(replicasOf(topic, partition).toList()).thenApply(statuses -> InspectionConversions.raftGroup(
+                        statuses)
                 .setTopic(topic.name())
                 .setTopicId(topic.id())
                 .setPartition(partition)
@@ -335,12 +331,15 @@ public final class InspectionApi {
                 .flatMap(partition -> replicasOf(topic, partition))
                 .toList();
         return inspect(replicas).thenApply(statuses -> {
-            List<PartitionStatus> responses = statuses.values().stream().flatMap(Optional::stream).toList();
+            List<PartitionStatus> responses =
+                    statuses.values().stream().flatMap(Optional::stream).toList();
             SortedMap<Integer, Long> byBroker = new TreeMap<>();
             responses.forEach(status -> byBroker.merge(status.brokerId(), status.sizeBytes(), Long::sum));
             return DescribeTopicDiskResponse.newBuilder()
                     .setTopic(topic.name())
-                    .setBytes(responses.stream().mapToLong(PartitionStatus::sizeBytes).sum())
+                    .setBytes(responses.stream()
+                            .mapToLong(PartitionStatus::sizeBytes)
+                            .sum())
                     .putAllBytesByBroker(byBroker)
                     .setUnresponsiveReplicas(replicas.size() - responses.size())
                     .build();
@@ -418,14 +417,16 @@ public final class InspectionApi {
             ListShardRegionsRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         return regions(metadata().brokers().keySet(), context).thenApply(regions -> {
-            ListShardRegionsResponse.Builder response = ListShardRegionsResponse.newBuilder().addAllRegions(regions);
+            ListShardRegionsResponse.Builder response =
+                    ListShardRegionsResponse.newBuilder().addAllRegions(regions);
             metadata().controllerId().ifPresent(response::setControllerId);
             return response.build();
         });
     }
 
     /** Returns the region of one broker. Fails with {@code INVALID_REQUEST} or {@code UNKNOWN_BROKER}. */
-    public CompletionStage<ShardRegion> describeShardRegion(DescribeShardRegionRequest request, RequestContext context) {
+    public CompletionStage<ShardRegion> describeShardRegion(
+            DescribeShardRegionRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         Matcher entityType = ENTITY_TYPE.matcher(request.getEntityType());
         if (!entityType.matches()) {
@@ -438,14 +439,16 @@ public final class InspectionApi {
 
     private CompletionStage<List<ShardRegion>> regions(Collection<Integer> brokers, RequestContext context) {
         SortedMap<Integer, List<ReplicaId>> byBroker = new TreeMap<>();
-        brokers.forEach(broker -> byBroker.put(broker, visibleReplicas(broker, context).toList()));
+        brokers.forEach(
+                broker -> byBroker.put(broker, visibleReplicas(broker, context).toList()));
         return inspect(byBroker.values().stream().flatMap(List::stream).toList())
                 .thenApply(statuses -> byBroker.entrySet().stream()
                         .map(hosted -> region(hosted.getKey(), hosted.getValue(), statuses))
                         .toList());
     }
 
-    private ShardRegion region(int broker, List<ReplicaId> replicas, Map<ReplicaId, Optional<PartitionStatus>> statuses) {
+    private ShardRegion region(
+            int broker, List<ReplicaId> replicas, Map<ReplicaId, Optional<PartitionStatus>> statuses) {
         ShardRegion.Builder region = ShardRegion.newBuilder()
                 .setEntityType(ReplicaSharding.entityType(broker))
                 .setBrokerId(broker)

@@ -43,7 +43,8 @@ final class InspectionConversions {
         report.getHealthBuilder()
                 .setBrokerId(health.brokerId())
                 .setStatus(GetHealthResponse.Status.valueOf(health.status().name()))
-                .addAllProblems(health.problems().stream().map(ClusterApi::problem).toList())
+                .addAllProblems(
+                        health.problems().stream().map(ClusterApi::problem).toList())
                 .setStatistics(BrokerReport.Statistics.newBuilder()
                         .setLeaders(health.statistics().leaders())
                         .setUnderReplicated(health.statistics().underReplicated())
@@ -75,11 +76,12 @@ final class InspectionConversions {
         SortedMap<String, BrokerTopic.Builder> topics = new TreeMap<>();
         int unresponsive = 0;
         for (ReplicaId replica : replicas) {
-            BrokerTopic.Builder topic =
-                    topics.computeIfAbsent(replica.topic(), name -> BrokerTopic.newBuilder().setTopic(name));
+            BrokerTopic.Builder topic = topics.computeIfAbsent(
+                    replica.topic(), name -> BrokerTopic.newBuilder().setTopic(name));
             topic.setReplicas(topic.getReplicas() + 1);
             Optional<PartitionStatus> open = statuses.getOrDefault(replica, Optional.empty())
-                    .filter(status -> !status.state().equals("RECOVERING") && !status.state().equals("FAILED"));
+                    .filter(status -> !status.state().equals("RECOVERING")
+                            && !status.state().equals("FAILED"));
             if (open.isPresent()) {
                 topic.setLeaders(topic.getLeaders() + (isLeader(open.get()) ? 1 : 0))
                         .setSizeBytes(topic.getSizeBytes() + open.get().sizeBytes());
@@ -90,7 +92,8 @@ final class InspectionConversions {
         return ListBrokerTopicsResponse.newBuilder()
                 .addAllTopics(topics.values().stream()
                         .map(BrokerTopic.Builder::build)
-                        .sorted(Comparator.comparingLong(BrokerTopic::getSizeBytes).reversed())
+                        .sorted(Comparator.comparingLong(BrokerTopic::getSizeBytes)
+                                .reversed())
                         .toList())
                 .setUnresponsiveReplicas(unresponsive)
                 .build();
@@ -141,7 +144,8 @@ final class InspectionConversions {
         byBroker.forEach((broker, status) -> status.ifPresentOrElse(
                 found -> group.putReplicas(broker, replica(found)), () -> group.addUnresponsiveBrokers(broker)));
 
-        List<PartitionStatus> responses = byBroker.values().stream().flatMap(Optional::stream).toList();
+        List<PartitionStatus> responses =
+                byBroker.values().stream().flatMap(Optional::stream).toList();
         // A deposed leader may not know yet that there is a higher term.
         Optional<PartitionStatus> leader = responses.stream()
                 .filter(InspectionConversions::isLeader)

@@ -2,7 +2,6 @@ package io.millrace.requests.metrics;
 
 import io.millrace.protocol.v1.TrafficRates;
 import java.util.List;
-import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
@@ -58,7 +57,8 @@ record TrafficInterval(Traffic before, Traffic after) {
         for (Traffic.Bucket bucket : brokers.get(0).after().produceLatency()) {
             double rate = rate(brokers, traffic -> traffic.requestsUpTo(bucket.upToMillis()));
             if (rate >= rank) {
-                return OptionalDouble.of(lowMillis + (bucket.upToMillis() - lowMillis) * (rank - lowRate) / (rate - lowRate));
+                return OptionalDouble.of(
+                        lowMillis + (bucket.upToMillis() - lowMillis) * (rank - lowRate) / (rate - lowRate));
             }
             lowMillis = bucket.upToMillis();
             lowRate = rate;

@@ -21,8 +21,29 @@ class InspectionConversionsTest {
     private final Map<ReplicaId, Optional<PartitionStatus>> statuses = new HashMap<>();
 
     private void respond(int broker, String role, long term, long index) {
-        var status = new PartitionStatus("t", 7, 0, broker, "RUNNING", null, null, role, term, null, index, index, index,
-                0, 0, 0, 0, 0, 0, ProposalCounters.NONE, List.of(), null);
+        var status = new PartitionStatus(
+                "t",
+                7,
+                0,
+                broker,
+                "RUNNING",
+                null,
+                null,
+                role,
+                term,
+                null,
+                index,
+                index,
+                index,
+                0,
+                0,
+                0,
+                0,
+                0,
+                0,
+                ProposalCounters.NONE,
+                List.of(),
+                null);
         statuses.put(new ReplicaId("t", 7, 0, broker), Optional.of(status));
     }
 
@@ -64,13 +85,28 @@ class InspectionConversionsTest {
     @Test
     void controllerStatusHasFreeTextOnlyOnRequest() {
         Instant now = Instant.parse("2026-12-18T15:00:00Z");
-        var description = new ControllerReply.Description(1, "ACTIVE", 3, Optional.of(now), 0, 1, 1, "secret", "secret",
+        var description = new ControllerReply.Description(
+                1,
+                "ACTIVE",
+                3,
+                Optional.of(now),
+                0,
+                1,
+                1,
+                "secret",
+                "secret",
                 List.of(new ControllerReply.Decision(now, 3, "create secret", "done")));
 
         ControllerStatus full = InspectionConversions.controller(description, true);
 
-        assertThat(full.getDecisions(0).getAt()).isEqualTo("2026-12-18T15:00:00Z").isEqualTo(full.getSince());
+        assertThat(full.getDecisions(0).getAt())
+                .isEqualTo("2026-12-18T15:00:00Z")
+                .isEqualTo(full.getSince());
         assertThat(InspectionConversions.controller(description, false))
-                .isEqualTo(full.toBuilder().clearLeaderBalance().clearReplicaBalance().clearDecisions().build());
+                .isEqualTo(full.toBuilder()
+                        .clearLeaderBalance()
+                        .clearReplicaBalance()
+                        .clearDecisions()
+                        .build());
     }
 }

@@ -11,7 +11,6 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
@@ -41,7 +40,14 @@ class TrafficHistoryTest {
         assertThat(history.samples())
                 .map(TrafficSample::getRates)
                 .containsExactly(
-                        TrafficRates.newBuilder().setProduceRecords(100).setProduceBytes(200).setFetchRecords(300).setFetchBytes(400).setMedianMillis(10).setP99Millis(108).build(),
+                        TrafficRates.newBuilder()
+                                .setProduceRecords(100)
+                                .setProduceBytes(200)
+                                .setFetchRecords(300)
+                                .setFetchBytes(400)
+                                .setMedianMillis(10)
+                                .setP99Millis(108)
+                                .build(),
                         TrafficRates.getDefaultInstance());
     }
 
@@ -54,7 +60,9 @@ class TrafficHistoryTest {
         report(40, 40, 5010);
 
         assertThat(history.samples()).map(TrafficSample::getMissingBrokers).containsExactly(1, 1, 1, 0);
-        assertThat(history.samples()).map(it -> it.getRates().getProduceRecords()).containsExactly(1.0, 1.0, 1.0, 2.0);
+        assertThat(history.samples())
+                .map(it -> it.getRates().getProduceRecords())
+                .containsExactly(1.0, 1.0, 1.0, 2.0);
     }
 
     @Test

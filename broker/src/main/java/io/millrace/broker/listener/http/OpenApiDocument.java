@@ -11,7 +11,6 @@ import com.fasterxml.jackson.dataformat.yaml.YAMLGenerator;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import io.millrace.protocol.v1.Http;
-import io.millrace.protocol.v1.HttpBinding;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
 import java.io.IOException;
 import java.io.InputStream;

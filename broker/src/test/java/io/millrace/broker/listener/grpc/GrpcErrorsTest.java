@@ -118,7 +118,12 @@ class GrpcErrorsTest {
                         false,
                         "primary_cluster_id",
                         "primary_address"),
-                row(new ClusterError.BrokerUnreachable(2), Code.UNAVAILABLE, ErrorReason.BROKER_UNREACHABLE, true, "broker"),
+                row(
+                        new ClusterError.BrokerUnreachable(2),
+                        Code.UNAVAILABLE,
+                        ErrorReason.BROKER_UNREACHABLE,
+                        true,
+                        "broker"),
                 row(
                         new ClusterError.RoleChanged(2),
                         Code.FAILED_PRECONDITION,

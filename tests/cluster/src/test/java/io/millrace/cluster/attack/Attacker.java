@@ -93,8 +93,9 @@ final class Attacker implements Closeable {
 
     /** Sends a message to the victim's replica of the replicated partition, on a new connection. */
     RawConnection sendRaftMessage(String clusterId, byte[] message) throws IOException {
-        long topicId =
-                cluster.page(VICTIM, "/api/v1/topics/" + REPLICATED).at("/topic/id").asLong();
+        long topicId = cluster.page(VICTIM, "/api/v1/topics/" + REPLICATED)
+                .at("/topic/id")
+                .asLong();
         int frameBytes = 3 * Integer.BYTES + 1 + Long.BYTES + message.length;
         return peer(
                 clusterId,

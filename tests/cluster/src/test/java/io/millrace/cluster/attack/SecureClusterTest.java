@@ -146,7 +146,10 @@ class SecureClusterTest {
                 .putInt(1)
                 .putInt(VICTIM)
                 .put((byte) 0)
-                .putLong(cluster.partition(VICTIM, "forged", 0).orElseThrow().path("topicId").asLong())
+                .putLong(cluster.partition(VICTIM, "forged", 0)
+                        .orElseThrow()
+                        .path("topicId")
+                        .asLong())
                 .putInt(0);
         RaftMessageCodec.toBuffers(new Message.AppendRequest(
                         new NodeId(1), new NodeId(VICTIM), entry.term(), last, List.of(entry), entry.index()))
