@@ -3,7 +3,7 @@ package io.millrace.cli.mirror;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Secrets;
 import io.millrace.client.admin.Admin;
-import io.millrace.copy.mirror.SourceOptions;
+import io.millrace.copy.SourceOptions;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;

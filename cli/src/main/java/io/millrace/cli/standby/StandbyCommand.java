@@ -5,7 +5,7 @@ import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.recovery.StandbyAdmin.Status;
-import io.millrace.copy.mirror.SourceOptions;
+import io.millrace.copy.SourceOptions;
 import io.millrace.copy.standby.ClusterPair;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;

@@ -3,7 +3,7 @@
  *
  * <p>A backup stores a checkpoint of a cluster, and a standby applies one (docs/design/recovery.md#checkpoints), so
  * start with the package {@code checkpoint}. A standby and a mirror copy topics and records with the package
- * {@code log}.
+ * {@code log}, and read a Kafka with the package {@code kafka}.
  */
 @NullMarked
 package io.millrace.copy;

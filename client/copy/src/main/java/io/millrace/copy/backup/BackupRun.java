@@ -254,10 +254,8 @@ public final class BackupRun {
         Checkpoint later = Checkpoints.requireAvailable(checkpoints.take(Duration.ZERO));
         // Omit a topic that was deleted and created again meanwhile, because the saved positions refer to the old one.
         Map<String, Topic> earlier = Checkpoints.topicsOf(checkpoint);
-        List<Topic> same = later.getTopicsList().stream()
-                .filter(it -> earlier.getOrDefault(it.getName(), it).getId().equals(it.getId()))
-                .toList();
-        return later.toBuilder().clearTopics().addAllTopics(same).build();
+        return Checkpoints.withTopics(
+                later, it -> earlier.getOrDefault(it.getName(), it).getId().equals(it.getId()));
     }
 
     private Set<String> committingIds() {

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -44,6 +45,14 @@ public final class Checkpoints {
     /** Returns the topics by name. */
     public static Map<String, Topic> topicsOf(Checkpoint checkpoint) {
         return Maps.uniqueIndex(checkpoint.getTopicsList(), Topic::getName);
+    }
+
+    /** Returns the checkpoint with only the topics that match. Its items do not change. */
+    public static Checkpoint withTopics(Checkpoint checkpoint, Predicate<Topic> isKept) {
+        return checkpoint.toBuilder()
+                .clearTopics()
+                .addAllTopics(checkpoint.getTopicsList().stream().filter(isKept).toList())
+                .build();
     }
 
     /** Returns the items of one kind by name. */

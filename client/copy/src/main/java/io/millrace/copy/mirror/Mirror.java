@@ -8,11 +8,13 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.CopyListener;
+import io.millrace.copy.SourceOptions;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.checkpoint.Checkpoints;
 import io.millrace.copy.checkpoint.Checkpoints.Partition;
 import io.millrace.copy.checkpoint.StateFilter;
+import io.millrace.copy.kafka.KafkaCluster;
 import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.LogReader;
 import io.millrace.copy.log.Origin;
@@ -39,8 +41,8 @@ import java.util.stream.Collectors;
 import org.apache.kafka.common.Uuid;
 
 /**
- * A migration into a cluster that also has other topics (docs/design/recovery.md#imports-that-keep-offsets). It can be
- * killed at any time. Not thread-safe.
+ * A migration into a cluster that also has other topics (docs/design/recovery.md#the-mirror). It can be killed at any
+ * time. Not thread-safe.
  */
 public final class Mirror implements AutoCloseable {
     private static final long REFRESH_MILLIS = 1_000;

@@ -2,12 +2,12 @@ package io.millrace.copy.standby;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.copy.CopyListener;
+import io.millrace.copy.SourceOptions;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.Checkpoints;
 import io.millrace.copy.checkpoint.Checkpoints.Partition;
 import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.RecordCopier;
-import io.millrace.copy.mirror.SourceOptions;
 import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.protocol.v1.Checkpoint.Log;
 import io.millrace.protocol.v1.Checkpoint.Topic;

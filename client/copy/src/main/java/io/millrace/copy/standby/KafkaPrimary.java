@@ -2,9 +2,9 @@ package io.millrace.copy.standby;
 
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.Checkpoints.Partition;
+import io.millrace.copy.kafka.KafkaCluster;
 import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.RecordSource;
-import io.millrace.copy.mirror.KafkaCluster;
 import io.millrace.protocol.v1.Checkpoint;
 import java.util.List;
 import java.util.Optional;

@@ -6,7 +6,7 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.TlsSettings;
 import io.millrace.copy.CopyException;
-import io.millrace.copy.mirror.KafkaCluster;
+import io.millrace.copy.kafka.KafkaCluster;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Map;

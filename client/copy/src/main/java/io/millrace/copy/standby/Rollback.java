@@ -74,11 +74,10 @@ record Rollback(SealedStandby standby, ClusterRole role, boolean keepsAll, Expor
 
         Checkpoint own = standby.readState();
         Map<String, Topic> copies = Checkpoints.topicsOf(own);
-        Checkpoint checkpoint =
-                StandbySession.withTopics(stored, topic -> Optional.ofNullable(copies.get(topic.getName()))
-                        .flatMap(copy -> Origin.of(copy.getUuid(), standby.entries()))
-                        .filter(origin -> origin.topicId().equals(topic.getId()))
-                        .isPresent());
+        Checkpoint checkpoint = Checkpoints.withTopics(stored, topic -> Optional.ofNullable(copies.get(topic.getName()))
+                .flatMap(copy -> Origin.of(copy.getUuid(), standby.entries()))
+                .filter(origin -> origin.topicId().equals(topic.getId()))
+                .isPresent());
         // A partition that was created after the checkpoint counts as empty in it, so all its transactions are
         // discarded.
         Map<TopicPartition, Log> logs = new HashMap<>(Maps.toMap(ends.keySet(), partition -> Log.getDefaultInstance()));

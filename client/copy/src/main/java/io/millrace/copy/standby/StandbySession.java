@@ -5,14 +5,14 @@ import static io.millrace.copy.CopyException.refuseIf;
 import io.millrace.client.MillraceClient;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.CopyListener;
+import io.millrace.copy.SourceOptions;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.Checkpoints;
 import io.millrace.copy.checkpoint.Checkpoints.Partition;
 import io.millrace.copy.checkpoint.ScheduledMessages;
 import io.millrace.copy.checkpoint.StaleCheckpointException;
+import io.millrace.copy.kafka.KafkaCluster;
 import io.millrace.copy.log.CopierStore;
-import io.millrace.copy.mirror.KafkaCluster;
-import io.millrace.copy.mirror.SourceOptions;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.ClusterRole.Peer;
@@ -33,7 +33,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.LongSupplier;
-import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -339,14 +338,7 @@ final class StandbySession implements AutoCloseable {
             standby.copyRecords(List.of());
             throw e;
         }
-        return withTopics(checkpoint, topic -> !topic.getName().equals(CopierStore.TOPIC));
-    }
-
-    static Checkpoint withTopics(Checkpoint checkpoint, Predicate<Topic> isKept) {
-        return checkpoint.toBuilder()
-                .clearTopics()
-                .addAllTopics(checkpoint.getTopicsList().stream().filter(isKept).toList())
-                .build();
+        return Checkpoints.withTopics(checkpoint, topic -> !topic.getName().equals(CopierStore.TOPIC));
     }
 
     /**

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.copy.CopyListener;
+import io.millrace.copy.SourceOptions;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.checkpoint.Checkpoints;
 import io.millrace.copy.log.CopierStore;
-import io.millrace.copy.mirror.SourceOptions;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.testing.Await;

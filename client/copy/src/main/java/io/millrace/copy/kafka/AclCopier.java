@@ -1,4 +1,4 @@
-package io.millrace.copy.mirror;
+package io.millrace.copy.kafka;
 
 import io.millrace.client.admin.SecurityAdmin;
 import io.millrace.copy.log.CopierStore;

@@ -1,4 +1,4 @@
-package io.millrace.copy.mirror;
+package io.millrace.copy.kafka;
 
 import static io.millrace.copy.CopyException.refuseIf;
 
@@ -7,6 +7,7 @@ import com.google.common.collect.Sets;
 import io.millrace.client.MillraceClient;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.CopyListener;
+import io.millrace.copy.SourceOptions;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.Checkpoints;
 import io.millrace.copy.log.CopierStore;
@@ -234,7 +235,8 @@ public final class KafkaCluster implements AutoCloseable {
         schemas.ifPresent(it -> it.copy(Checkpoints.endsOf(checkpoint.getTopicsList()), isLast, warn));
     }
 
-    void reserveSchemaIds() {
+    /** Keeps the target from assigning schema ids that the source may have used. It does nothing without a registry. */
+    public void reserveSchemaIds() {
         schemas.ifPresent(it -> target.schemas().reserveIds(it.lastReservedId()));
     }
 

@@ -1,4 +1,4 @@
-package io.millrace.copy.mirror;
+package io.millrace.copy.kafka;
 
 import com.google.common.collect.Maps;
 import com.google.common.collect.Sets;

@@ -1,4 +1,4 @@
-package io.millrace.copy.mirror;
+package io.millrace.copy.kafka;
 
 import io.millrace.copy.CopyException;
 import io.millrace.protocol.security.Acl;

@@ -1,8 +1,9 @@
-package io.millrace.copy.mirror;
+package io.millrace.copy.kafka;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.schema.SchemaVersion;
 import io.millrace.copy.CopyException;
+import io.millrace.copy.SourceOptions;
 import io.millrace.copy.schema.RegistrySnapshot;
 import io.millrace.copy.schema.SchemaImporter;
 import io.millrace.protocol.TopicPartition;
@@ -14,7 +15,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/** The part of the mirror that follows a schema registry. Only {@link #lacksSchemaOf} is thread-safe. */
+/** The copier of a schema registry with Confluent's REST API. Only {@link #lacksSchemaOf} is thread-safe. */
 final class SchemaCopier {
     /**
      * The ids that the target skips at the cutover. The source may have used higher ids than it lists, because its REST

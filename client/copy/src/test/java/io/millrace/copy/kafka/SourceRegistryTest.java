@@ -1,4 +1,4 @@
-package io.millrace.copy.mirror;
+package io.millrace.copy.kafka;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 

@@ -1,12 +1,12 @@
-package io.millrace.copy.mirror;
+package io.millrace.copy.kafka;
 
 import com.google.common.collect.Sets;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.Checkpoints;
+import io.millrace.copy.kafka.CodecDeserializer.Decoded;
 import io.millrace.copy.log.RecordSource;
 import io.millrace.copy.log.RecordSource.Chunk;
 import io.millrace.copy.log.RecordSource.MissingOffsetException;
-import io.millrace.copy.mirror.CodecDeserializer.Decoded;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.Header;

@@ -1,6 +1,5 @@
-package io.millrace.copy.mirror;
+package io.millrace.copy;
 
-import io.millrace.copy.CopyException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;

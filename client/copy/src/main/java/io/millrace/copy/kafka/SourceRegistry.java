@@ -1,4 +1,4 @@
-package io.millrace.copy.mirror;
+package io.millrace.copy.kafka;
 
 import static java.net.http.HttpResponse.BodyHandlers.ofInputStream;
 import static java.nio.charset.StandardCharsets.UTF_8;
