@@ -86,8 +86,10 @@ class ReassignmentConversionsTest {
 
     @Test
     void drainReportsBlockedReason() {
-        var response = ReassignmentConversions.brokers(metadata(2), new LeaderView(), broker -> true, ListenerEndpoint.DEFAULT);
-        ReassignmentConversions.addBlockedReasons(response, metadata(2), new LeaderView(), broker -> true, topic -> true);
+        var response = ReassignmentConversions.brokers(
+                metadata(2), new LeaderView(), broker -> true, ListenerEndpoint.DEFAULT);
+        ReassignmentConversions.addBlockedReasons(
+                response, metadata(2), new LeaderView(), broker -> true, topic -> true);
 
         assertThat(response.getBrokersList())
                 .extracting(BrokerState::getDraining, BrokerState::getBlockedReason)
