@@ -123,9 +123,9 @@ class CliTest {
                 .anyMatch(line -> line.matches("PARTITION +LEADER +TERM +REPLICAS +IN SYNC +EARLIEST +LATEST +BYTES"))
                 .anyMatch(line -> line.matches("1 +2 +1 +1,2,3 +1,2,3 +0 +0 +0"));
         assertThat(run("topic", "describe", "--json", "orders").out())
-                .startsWith("{\"name\":\"orders\",\"id\":1,\"uuid\":\"0b0e7f3c-5a52-4f6b-9d1e-2c3a4b5c6d7e\","
-                        + "\"replicationFactor\":3,\"settings\":{},\"partitions\":[{\"partition\":0,"
-                        + "\"leader\":1,\"leaderTerm\":1,\"replicas\":[1,2,3],");
+                .startsWith("{\"topic\":{\"name\":\"orders\",\"id\":1,\"replicationFactor\":3,\"partitions\":["
+                        + "{\"partition\":0,\"replicas\":[1,2,3],\"leader\":1,\"leaderTerm\":1")
+                .contains("\"settings\":{},\"uuid\":\"0b0e7f3c-5a52-4f6b-9d1e-2c3a4b5c6d7e\"", "\"highWatermark\":0");
         assertThat(run("topic", "delete", "orders", "events").status()).isZero();
         assertThat(run("topic", "list").out()).isEmpty();
     }
@@ -133,7 +133,7 @@ class CliTest {
     @Test
     void topicDescribeReportsAHotPartition() {
         cluster.createTopic("orders", 2);
-        assertThat(run("topic", "describe", "orders", "--json").out()).doesNotContain("hot");
+        assertThat(run("topic", "describe", "orders", "--json").err()).doesNotContain("hot");
         try (MillraceClient client =
                 MillraceClient.builder().bootstrap(cluster.bootstrap()).build()) {
             client.newProducer()
@@ -144,8 +144,7 @@ class CliTest {
 
         assertThat(run("topic", "describe", "orders").err())
                 .contains("partition 1 is hot: it has 100% of the 10000 records");
-        assertThat(run("topic", "describe", "orders", "--json").out())
-                .contains("\"hotPartition\":1,\"warnings\":[\"partition 1 is hot");
+        assertThat(run("topic", "describe", "orders", "--json").err()).contains("partition 1 is hot");
     }
 
     @Test
@@ -169,14 +168,19 @@ class CliTest {
     }
 
     @Test
-    void existingOrMissingTopicIsAnErrorUnlessIgnoredByOption() {
+    void existingOrMissingTopicIsAnErrorUnlessIgnoredByOption() throws Exception {
         cluster.createTopic("orders", 1);
         Result rejected = run("topic", "create", "orders");
         assertThat(rejected.status()).isEqualTo(1);
         assertThat(rejected.err().lines()).singleElement().asString().contains("--if-not-exists");
         assertThat(run("topic", "create", "orders", "--if-not-exists").status()).isZero();
-        assertThat(run("topic", "create", "orders", "--if-not-exists", "--json").out())
-                .isEqualTo(run("topic", "describe", "orders", "--json").out());
+        ObjectMapper json = new ObjectMapper();
+        assertThat(json.readTree(run("topic", "create", "orders", "--if-not-exists", "--json")
+                                .out())
+                        .required("topic"))
+                .isEqualTo(json.readTree(
+                                run("topic", "describe", "orders", "--json").out())
+                        .required("topic"));
         assertThat(run("topic", "delete", "missing", "--if-exists").status()).isZero();
         assertThat(run("topic", "delete", "missing").err())
                 .startsWith("millrace: fake UNKNOWN_TOPIC; see 'millrace topic list'");
@@ -217,8 +221,8 @@ class CliTest {
                 new ObjectMapper().readTree(run("cluster", "status", "--json").out());
         assertThat(json.path("status").asText()).isEqualTo("WARNING");
         assertThat(json.path("brokers").get(2).path("responsive").asBoolean()).isFalse();
-        assertThat(json.path("problems").findValuesAsText("problem")).containsExactly("BROKER_DOWN");
-        assertThat(json.path("problems").findValuesAsText("since")).contains("1970-01-01T00:00:01Z");
+        assertThat(json.path("problems").findValuesAsText("name")).containsExactly("BROKER_DOWN");
+        assertThat(json.path("problems").findValuesAsText("sinceMillis")).containsOnly("1000");
         assertThat(json.path("topics").get(0).path("partitions")).hasSize(2);
     }
 

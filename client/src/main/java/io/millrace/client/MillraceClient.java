@@ -433,11 +433,34 @@ public final class MillraceClient implements AutoCloseable {
      * @throws IllegalArgumentException if the method is a stream
      */
     public <Q, R> R call(MethodDescriptor<Q, R> method, Q request) {
+        requireUnary(method);
+        return Futures.await(caller.send(method, request));
+    }
+
+    /**
+     * Calls a unary RPC on one particular broker, once, and waits for its response. Use it for the RPCs that describe
+     * the receiving broker, such as {@code GetHealth} and {@code DescribeBrokerConfig}.
+     *
+     * @param broker the broker's address, from {@link Admin#describeCluster}
+     * @param method a method of a generated class such as {@code ClusterServiceGrpc}
+     * @param request the request message
+     * @param timeout how long to wait for the response
+     * @param <Q> the type of the request
+     * @param <R> the type of the response
+     * @return the response message
+     * @throws MillraceException if the call fails, for example with CONNECTION_FAILED or NO_RESPONSE
+     * @throws IllegalArgumentException if the method is a stream
+     */
+    public <Q, R> R call(HostPort broker, MethodDescriptor<Q, R> method, Q request, Duration timeout) {
+        requireUnary(method);
+        return Futures.await(caller.callOnce(broker, method, request, timeout));
+    }
+
+    private static void requireUnary(MethodDescriptor<?, ?> method) {
         if (method.getType() != MethodDescriptor.MethodType.UNARY) {
             throw new IllegalArgumentException(
                     method.getFullMethodName() + " is a stream; use a producer, a consumer or a queue instead");
         }
-        return Futures.await(caller.send(method, request));
     }
 
     /**

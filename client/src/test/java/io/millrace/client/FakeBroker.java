@@ -51,6 +51,8 @@ import io.millrace.protocol.v1.ListOffsetsRequest;
 import io.millrace.protocol.v1.ListOffsetsResponse;
 import io.millrace.protocol.v1.ListTopicsRequest;
 import io.millrace.protocol.v1.ListTopicsResponse;
+import io.millrace.protocol.v1.ListVotersRequest;
+import io.millrace.protocol.v1.ListVotersResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.OffsetReset;
 import io.millrace.protocol.v1.Partition;
@@ -62,6 +64,8 @@ import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.protocol.v1.ResetOffsetsResponse;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.Topic;
+import io.millrace.protocol.v1.UnregisterBrokerRequest;
+import io.millrace.protocol.v1.UnregisterBrokerResponse;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -404,11 +408,26 @@ public final class FakeBroker {
         /** Simulates a lost response to the first drain request for each broker. */
         @Override
         public void drainBroker(DrainBrokerRequest request, StreamObserver<ReassignmentPlan> observer) {
+            loseFirstResponse("DrainBroker", ReassignmentPlan.getDefaultInstance(), observer);
+        }
+
+        @Override
+        public void listVoters(ListVotersRequest request, StreamObserver<ListVotersResponse> observer) {
+            loseFirstResponse("ListVoters", ListVotersResponse.getDefaultInstance(), observer);
+        }
+
+        @Override
+        public void unregisterBroker(
+                UnregisterBrokerRequest request, StreamObserver<UnregisterBrokerResponse> observer) {
+            loseFirstResponse("UnregisterBroker", UnregisterBrokerResponse.getDefaultInstance(), observer);
+        }
+
+        private <T> void loseFirstResponse(String rpc, T response, StreamObserver<T> observer) {
             respond(observer, () -> {
-                if (cluster.drained.add(request.getBrokerId())) {
+                if (cluster.attempts.merge(rpc, 1, Integer::sum) == 1) {
                     throw FakeCluster.error(Status.Code.UNAVAILABLE, ErrorReason.OUTCOME_UNKNOWN, null, Map.of());
                 }
-                return ReassignmentPlan.getDefaultInstance();
+                return response;
             });
         }
 

@@ -104,7 +104,8 @@ public final class FakeCluster implements AutoCloseable {
     /** What the brokers still know of some topics. Only a linearizable request sees the current state. */
     final Map<String, Optional<Topic>> staleTopics = new ConcurrentHashMap<>();
 
-    final Set<Integer> drained = ConcurrentHashMap.newKeySet();
+    /** The number of attempts by RPC, for those whose first attempt ends with OUTCOME_UNKNOWN. */
+    final Map<String, Integer> attempts = new ConcurrentHashMap<>();
 
     /** The pairs of brokers of which the first reports the second as unreachable. */
     final Set<List<Integer>> cutLinks = ConcurrentHashMap.newKeySet();

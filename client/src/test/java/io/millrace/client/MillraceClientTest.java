@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.NewTopic;
 import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
@@ -18,10 +19,19 @@ import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.ClusterServiceGrpc;
+import io.millrace.protocol.v1.DeleteTopicRequest;
+import io.millrace.protocol.v1.DrainBrokerRequest;
+import io.millrace.protocol.v1.GetHealthRequest;
+import io.millrace.protocol.v1.GetHealthResponse;
+import io.millrace.protocol.v1.ListVotersRequest;
+import io.millrace.protocol.v1.UnregisterBrokerRequest;
 import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -230,9 +240,49 @@ class MillraceClientTest {
     }
 
     @Test
-    void drainIsRetriedAfterALostResponse() {
-        assertThat(fixture.client.admin().drainBroker(2, false).reassignments()).isEmpty();
-        assertThat(cluster.drained).containsExactly(2);
+    void callRepeatsAMethodWithoutSideEffectsAfterAnUnknownOutcome() {
+        fixture.client.call(AdminServiceGrpc.getListVotersMethod(), ListVotersRequest.getDefaultInstance());
+        assertThat(cluster.attempts).containsEntry("ListVoters", 2);
+    }
+
+    @Test
+    void callRepeatsAnIdempotentMethodAfterAnUnknownOutcome() {
+        fixture.client.call(AdminServiceGrpc.getDrainBrokerMethod(), DrainBrokerRequest.getDefaultInstance());
+        assertThat(cluster.attempts).containsEntry("DrainBroker", 2);
+    }
+
+    @Test
+    void callDoesNotRepeatAnotherMethodAfterAnUnknownOutcome() {
+        MillraceException failure = catchThrowableOfType(
+                MillraceException.class,
+                () -> fixture.client.call(
+                        AdminServiceGrpc.getUnregisterBrokerMethod(), UnregisterBrokerRequest.getDefaultInstance()));
+        assertThat(failure.isOutcomeUnknown()).isTrue();
+        assertThat(cluster.attempts).containsEntry("UnregisterBroker", 1);
+    }
+
+    @Test
+    void callUpdatesTheMetadataCache() {
+        cluster.createTopic("orders", 1);
+        assertThat(fixture.client.partitions("orders")).isEqualTo(1);
+        fixture.client.call(
+                AdminServiceGrpc.getDeleteTopicMethod(),
+                DeleteTopicRequest.newBuilder().setName("orders").build());
+        cluster.createTopic("orders", 2);
+        assertThat(fixture.client.partitions("orders")).isEqualTo(2);
+    }
+
+    @Test
+    void callWithAnAddressUsesOnlyThatBroker() {
+        HostPort address = cluster.broker(2).address();
+        Supplier<GetHealthResponse> health = () -> fixture.client.call(
+                address,
+                ClusterServiceGrpc.getGetHealthMethod(),
+                GetHealthRequest.getDefaultInstance(),
+                Duration.ofSeconds(10));
+        assertThat(health.get().getBrokerId()).isEqualTo(2);
+        cluster.broker(2).kill();
+        assertThatThrownBy(health::get).isInstanceOf(MillraceException.class);
     }
 
     @Test

@@ -4,13 +4,20 @@ import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ExitStatus;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.BrokerListing;
+import io.millrace.client.common.HostPort;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.Broker;
+import io.millrace.protocol.v1.BrokerState;
+import io.millrace.protocol.v1.DeclareBrokerLostRequest;
+import io.millrace.protocol.v1.DrainBrokerRequest;
+import io.millrace.protocol.v1.ListBrokersRequest;
+import io.millrace.protocol.v1.ListBrokersResponse;
+import io.millrace.protocol.v1.UndrainBrokerRequest;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
@@ -66,57 +73,72 @@ public final class BrokerCommands implements Callable<Integer> {
 
         @Override
         protected void run(MillraceClient client) {
-            List<BrokerListing> brokers = client.admin().listBrokers();
-            console.print(json ? toJson(brokers).line() : table(brokers) + blockedDrains(brokers));
+            ListBrokersResponse listed =
+                    client.call(AdminServiceGrpc.getListBrokersMethod(), ListBrokersRequest.getDefaultInstance());
+            List<BrokerState> brokers = listed.getBrokersList();
+            console.print(json ? Json.line(listed) : table(brokers) + blockedDrains(brokers));
         }
 
-        static String table(List<BrokerListing> brokers) {
+        static String table(List<BrokerState> brokers) {
             Table table =
                     new Table("BROKER", "ADDRESS", "STATE", "RACK", "REPLICAS", "LEADERS", "REASSIGNING", "METADATA");
-            for (BrokerListing broker : brokers) {
+            for (BrokerState broker : brokers) {
                 table.row(
-                        broker.id(),
-                        Objects.toString(broker.address(), "-"),
-                        (broker.alive() ? "up" : "down")
-                                + (broker.declaredLost() ? ", lost" : "")
+                        broker.getBroker().getId(),
+                        address(broker.getBroker()),
+                        (broker.getBroker().getAlive() ? "up" : "down")
+                                + (broker.getDeclaredLost() ? ", lost" : "")
                                 + drainSuffix(broker),
-                        broker.rack().orElse("-"),
-                        broker.replicas(),
-                        broker.leaders(),
-                        broker.reassigning(),
-                        broker.metadataVoter() ? "voter" : "-");
+                        broker.getRack().isEmpty() ? "-" : broker.getRack(),
+                        broker.getReplicas(),
+                        broker.getLeaders(),
+                        broker.getReassigning(),
+                        broker.getMetadataVoter() ? "voter" : "-");
             }
             return table.toString();
-        }
-
-        private static JsonObject toJson(List<BrokerListing> brokers) {
-            return JsonObject.of("brokers", brokers, broker -> JsonObject.of(broker)
-                    .rename("address", "client")
-                    .with("client", Objects.toString(broker.address(), ""))
-                    .with("rack", broker.rack().orElse("")));
         }
     }
 
     /** Returns the drain progress as a suffix for the broker's state, or an empty string if it is not draining. */
-    static String drainSuffix(BrokerListing broker) {
-        if (!broker.draining()) {
+    static String drainSuffix(BrokerState broker) {
+        if (!broker.getDraining()) {
             return "";
         }
-        return broker.replicas() == 0 ? ", drained" : ", draining: " + broker.replicas() + " left";
+        return broker.getReplicas() == 0 ? ", drained" : ", draining: " + broker.getReplicas() + " left";
     }
 
     /** Returns one line for each broker whose drain is blocked. */
-    static String blockedDrains(List<BrokerListing> brokers) {
+    static String blockedDrains(List<BrokerState> brokers) {
         return brokers.stream()
-                .filter(broker -> !broker.blockedReason().isEmpty())
-                .map(broker -> "the drain of broker " + broker.id() + " is blocked: " + broker.blockedReason() + "\n")
+                .filter(broker -> !broker.getBlockedReason().isEmpty())
+                .map(broker -> "the drain of broker " + broker.getBroker().getId() + " is blocked: "
+                        + broker.getBlockedReason() + "\n")
                 .collect(Collectors.joining());
     }
 
+    /** Returns the broker's address, or {@code -} if the broker lacks the listener that this client uses. */
+    static String address(Broker broker) {
+        return broker.getHost().isEmpty() ? "-" : HostPort.format(broker.getHost(), broker.getPort());
+    }
+
+    static List<BrokerState> list(MillraceClient client) {
+        return client.call(AdminServiceGrpc.getListBrokersMethod(), ListBrokersRequest.getDefaultInstance())
+                .getBrokersList();
+    }
+
+    /** Starts a drain, and prints its plan. */
+    static void startDrain(Console console, MillraceClient client, int broker, boolean dryRun) {
+        var request = DrainBrokerRequest.newBuilder()
+                .setBrokerId(broker)
+                .setDryRun(dryRun)
+                .build();
+        ReassignmentPrinter.print(console, client.call(AdminServiceGrpc.getDrainBrokerMethod(), request), dryRun);
+    }
+
     /** Looks up a broker by id. */
-    static Optional<BrokerListing> find(MillraceClient client, int broker) {
-        return client.admin().listBrokers().stream()
-                .filter(listed -> listed.id() == broker)
+    static Optional<BrokerState> find(MillraceClient client, int broker) {
+        return list(client).stream()
+                .filter(listed -> listed.getBroker().getId() == broker)
                 .findFirst();
     }
 
@@ -127,23 +149,25 @@ public final class BrokerCommands implements Callable<Integer> {
      *     yet
      * @throws CliException if the drain was cancelled since the previous check
      */
-    static boolean isDraining(BrokerListing broker, boolean wasDraining) {
-        if (wasDraining && !broker.draining()) {
-            throw new CliException("the drain of broker " + broker.id()
+    static boolean isDraining(BrokerState broker, boolean wasDraining) {
+        if (wasDraining && !broker.getDraining()) {
+            throw new CliException("the drain of broker " + broker.getBroker().getId()
                     + " was cancelled with 'millrace broker undrain'; it still hosts "
-                    + Text.count(broker.replicas(), "replica", "replicas"));
+                    + Text.count(broker.getReplicas(), "replica", "replicas"));
         }
-        return broker.draining();
+        return broker.getDraining();
     }
 
     /** Returns a warning if stopping the drained broker would leave the metadata quorum without a majority. */
-    static Optional<String> quorumWarning(List<BrokerListing> brokers, int broker) {
-        List<BrokerListing> voters =
-                brokers.stream().filter(BrokerListing::metadataVoter).toList();
+    static Optional<String> quorumWarning(List<BrokerState> brokers, int broker) {
+        List<Broker> voters = brokers.stream()
+                .filter(BrokerState::getMetadataVoter)
+                .map(BrokerState::getBroker)
+                .toList();
         long left = voters.stream()
-                .filter(voter -> voter.alive() && voter.id() != broker)
+                .filter(voter -> voter.getAlive() && voter.getId() != broker)
                 .count();
-        return voters.stream().anyMatch(voter -> voter.id() == broker) && left <= voters.size() / 2
+        return voters.stream().anyMatch(voter -> voter.getId() == broker) && left <= voters.size() / 2
                 ? Optional.of("do not stop it yet, because only " + left + " of the " + voters.size()
                         + " metadata voters would remain")
                 : Optional.empty();
@@ -155,8 +179,8 @@ public final class BrokerCommands implements Callable<Integer> {
         boolean wasDraining = false;
         BlockedReasonFilter notice = new BlockedReasonFilter();
         while (true) {
-            Optional<BrokerListing> found = find(client, broker);
-            int left = found.map(BrokerListing::replicas).orElse(0);
+            Optional<BrokerState> found = find(client, broker);
+            int left = found.map(BrokerState::getReplicas).orElse(0);
             wasDraining = found.isPresent() && isDraining(found.get(), wasDraining);
             if (left == 0) {
                 return;
@@ -165,7 +189,7 @@ public final class BrokerCommands implements Callable<Integer> {
                 console.report("broker " + broker + ": " + Text.count(left, "replica", "replicas") + " left\n");
                 lastReported = left;
             }
-            notice.update(found.map(BrokerListing::blockedReason).orElse(""))
+            notice.update(found.map(BrokerState::getBlockedReason).orElse(""))
                     .ifPresent(
                             blockedReason -> console.err()
                                     .println(
@@ -198,11 +222,11 @@ public final class BrokerCommands implements Callable<Integer> {
 
         @Override
         protected void run(MillraceClient client) {
-            ReassignmentPrinter.print(console, client.admin().drainBroker(broker, dryRun), dryRun);
+            startDrain(console, client, broker, dryRun);
             if (!dryRun && !noWait) {
                 awaitEmpty(console, client, broker);
                 console.print("broker " + broker + " has no replicas left: "
-                        + quorumWarning(client.admin().listBrokers(), broker).orElse("it is safe to stop") + "\n");
+                        + quorumWarning(list(client), broker).orElse("it is safe to stop") + "\n");
             }
         }
     }
@@ -223,7 +247,8 @@ public final class BrokerCommands implements Callable<Integer> {
 
         @Override
         protected void run(MillraceClient client) {
-            client.admin().undrainBroker(broker);
+            var request = UndrainBrokerRequest.newBuilder().setBrokerId(broker).build();
+            client.call(AdminServiceGrpc.getUndrainBrokerMethod(), request);
             console.print("broker " + broker + " accepts replicas again\n");
         }
     }
@@ -246,7 +271,10 @@ public final class BrokerCommands implements Callable<Integer> {
         @Override
         protected void run(MillraceClient client) {
             for (int broker : brokers) {
-                client.admin().declareBrokerLost(broker);
+                var request = DeclareBrokerLostRequest.newBuilder()
+                        .setBrokerId(broker)
+                        .build();
+                client.call(AdminServiceGrpc.getDeclareBrokerLostMethod(), request);
                 console.print("broker " + broker + " is declared lost\n");
             }
         }

@@ -3,10 +3,12 @@ package io.millrace.cli.admin;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.StopCheck;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.CheckBrokerStopRequest;
+import io.millrace.protocol.v1.CheckBrokerStopResponse;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -43,16 +45,17 @@ final class CanStopCommand extends ClientCommand {
 
     @Override
     protected void run(MillraceClient client) {
-        StopCheck check = wait.check(console, () -> client.admin().checkBrokerStop(broker), CanStopCommand::obstacle);
+        var request = CheckBrokerStopRequest.newBuilder().setBrokerId(broker).build();
+        CheckBrokerStopResponse check = wait.check(
+                console,
+                () -> client.call(AdminServiceGrpc.getCheckBrokerStopMethod(), request),
+                CanStopCommand::obstacle);
         if (json) {
-            console.print(JsonObject.of(check)
-                    .with("blockers", check.blockers(), JsonObject::of)
-                    .with("warnings", check.warnings(), JsonObject::of)
-                    .line());
+            console.print(Json.line(check));
         } else {
-            console.print(lines("BLOCKED", check.blockers(), check.blockerCount())
-                    + lines("WARNING", check.warnings(), check.warningCount())
-                    + (check.canStop() ? "broker " + broker + " can stop\n" : ""));
+            console.print(lines("BLOCKED", check.getBlockersList(), check.getBlockerCount())
+                    + lines("WARNING", check.getWarningsList(), check.getWarningCount())
+                    + (check.getCanStop() ? "broker " + broker + " can stop\n" : ""));
         }
         obstacle(check).ifPresent(obstacle -> {
             throw new CliException("broker " + broker + " must not stop now: " + obstacle
@@ -60,17 +63,18 @@ final class CanStopCommand extends ClientCommand {
         });
     }
 
-    private static Optional<String> obstacle(StopCheck check) {
-        return check.canStop()
+    private static Optional<String> obstacle(CheckBrokerStopResponse check) {
+        return check.getCanStop()
                 ? Optional.empty()
-                : Optional.of(Text.count(check.blockerCount(), "partition needs", "partitions need") + " it");
+                : Optional.of(Text.count(check.getBlockerCount(), "partition needs", "partitions need") + " it");
     }
 
-    private static String lines(String label, List<StopCheck.AffectedPartition> partitions, int count) {
+    private static String lines(String label, List<CheckBrokerStopResponse.Partition> partitions, int count) {
         StringBuilder text = new StringBuilder();
         partitions.stream()
                 .limit(LINES_MAX)
-                .forEach(it -> text.append(label + "  " + it.partition() + ": " + it.reason() + "\n"));
+                .forEach(it -> text.append(label + "  " + Text.partition(it.getTopic(), it.getPartition()) + ": "
+                        + it.getReason() + "\n"));
         int omitted = count - Math.min(partitions.size(), LINES_MAX);
         return text + (omitted > 0 ? label + "  and " + omitted + " more\n" : "");
     }

@@ -2,15 +2,21 @@ package io.millrace.cli.admin;
 
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.ClusterDescription;
-import io.millrace.client.admin.ClusterDescription.BrokerDescription;
-import io.millrace.client.admin.LeaderRebalancePlan;
-import io.millrace.client.admin.ReplicaRebalancePlan;
-import java.util.OptionalInt;
+import io.millrace.client.common.HostPort;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.Broker;
+import io.millrace.protocol.v1.BrokerListener;
+import io.millrace.protocol.v1.ClusterServiceGrpc;
+import io.millrace.protocol.v1.GetMetadataRequest;
+import io.millrace.protocol.v1.GetMetadataResponse;
+import io.millrace.protocol.v1.RebalanceLeadersRequest;
+import io.millrace.protocol.v1.RebalanceLeadersResponse;
+import io.millrace.protocol.v1.RebalanceReplicasRequest;
+import io.millrace.protocol.v1.RebalanceReplicasResponse;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -41,23 +47,35 @@ public final class ClusterCommand extends ClientCommand {
 
     @Override
     protected void run(MillraceClient client) {
-        ClusterDescription cluster = client.admin().describeCluster();
-        console.print(json ? toJson(cluster).line() : table(cluster));
+        GetMetadataResponse cluster =
+                client.call(ClusterServiceGrpc.getGetMetadataMethod(), GetMetadataRequest.getDefaultInstance());
+        console.print(json ? Json.line(cluster) : table(cluster));
     }
 
-    private static String table(ClusterDescription cluster) {
+    private static String table(GetMetadataResponse cluster) {
         Table table = new Table("BROKER", "ADDRESS", "HTTP", "STATE");
         Table listeners = new Table("BROKER", "LISTENER", "ADDRESS", "SECURITY");
-        for (BrokerDescription broker : cluster.brokers()) {
-            boolean isController = cluster.controllerId().equals(OptionalInt.of(broker.id()));
-            String state = (broker.alive() ? "up" : "down") + (isController ? ", controller" : "");
-            table.row(broker.id(), broker.address(), broker.httpAddress(), state);
-            broker.listeners()
-                    .forEach(one -> listeners.row(broker.id(), one.name(), one.address(), one.securityProtocol()));
+        for (Broker broker : cluster.getBrokersList()) {
+            table.row(
+                    broker.getId(),
+                    BrokerCommands.address(broker),
+                    HostPort.format(broker.getHttpHost(), broker.getHttpPort()),
+                    (broker.getAlive() ? "up" : "down") + controllerSuffix(cluster, broker));
+            for (BrokerListener listener : broker.getListenersList()) {
+                listeners.row(
+                        broker.getId(),
+                        listener.getName(),
+                        HostPort.format(listener.getHost(), listener.getPort()),
+                        listener.getSecurityProtocol());
+            }
         }
-        boolean hasListeners = cluster.brokers().stream()
-                .anyMatch(broker -> !broker.listeners().isEmpty());
-        return "cluster " + cluster.clusterId() + "\n" + table + (hasListeners ? "\n" + listeners : "");
+        boolean hasListeners = cluster.getBrokersList().stream().anyMatch(broker -> broker.getListenersCount() > 0);
+        return "cluster " + cluster.getClusterId() + "\n" + table + (hasListeners ? "\n" + listeners : "");
+    }
+
+    /** Returns a suffix for the state of the broker that runs the controller, and otherwise an empty string. */
+    static String controllerSuffix(GetMetadataResponse cluster, Broker broker) {
+        return cluster.hasControllerId() && cluster.getControllerId() == broker.getId() ? ", controller" : "";
     }
 
     @Command(
@@ -76,25 +94,26 @@ public final class ClusterCommand extends ClientCommand {
 
         @Override
         protected void run(MillraceClient client) {
-            console.print(format(client.admin().rebalanceLeaders(dryRun), dryRun));
+            var request = RebalanceLeadersRequest.newBuilder().setDryRun(dryRun).build();
+            console.print(format(client.call(AdminServiceGrpc.getRebalanceLeadersMethod(), request), dryRun));
         }
 
-        static String format(LeaderRebalancePlan plan, boolean dryRun) {
+        static String format(RebalanceLeadersResponse plan, boolean dryRun) {
             Table transfers = new Table("PARTITION", "FROM", "TO", "REASON");
-            plan.transfers()
+            plan.getMovesList()
                     .forEach(transfer -> transfers.row(
-                            transfer.topic() + "-" + transfer.partition(),
-                            transfer.from(),
-                            transfer.to(),
-                            transfer.reason()));
+                            Text.partition(transfer.getTopic(), transfer.getPartition()),
+                            transfer.getFrom(),
+                            transfer.getTo(),
+                            transfer.getReason()));
             Table brokers = new Table("BROKER", "LOAD BEFORE", "LOAD AFTER");
-            plan.brokers()
-                    .forEach(load ->
-                            brokers.row(load.brokerId(), Text.percent(load.before()), Text.percent(load.after())));
-            return plan.transfers().isEmpty()
+            plan.getBrokersList()
+                    .forEach(load -> brokers.row(
+                            load.getBrokerId(), Text.percent(load.getBefore()), Text.percent(load.getAfter())));
+            return plan.getMovesList().isEmpty()
                     ? "leaders are already balanced\n" + brokers
-                    : (dryRun ? "would move " : "moving ")
-                            + Text.count(plan.transfers().size(), "leader", "leaders") + "\n" + transfers + brokers;
+                    : (dryRun ? "would move " : "moving ") + Text.count(plan.getMovesCount(), "leader", "leaders")
+                            + "\n" + transfers + brokers;
         }
     }
 
@@ -126,26 +145,18 @@ public final class ClusterCommand extends ClientCommand {
 
         @Override
         protected void run(MillraceClient client) {
-            if (stop) {
-                client.admin().stopRebalancingReplicas();
-                console.print("stopped rebalancing replicas\n");
-            } else {
-                console.print(format(client.admin().rebalanceReplicas(dryRun), dryRun));
-            }
+            var request = RebalanceReplicasRequest.newBuilder()
+                    .setDryRun(dryRun)
+                    .setStop(stop)
+                    .build();
+            RebalanceReplicasResponse plan = client.call(AdminServiceGrpc.getRebalanceReplicasMethod(), request);
+            console.print(stop ? "stopped rebalancing replicas\n" : format(plan, dryRun));
         }
 
-        static String format(ReplicaRebalancePlan plan, boolean dryRun) {
-            return plan.reassignments().isEmpty()
-                    ? "replicas are already balanced\n" + ReassignmentPrinter.loadTable(plan.brokers())
-                    : ReassignmentPrinter.plan(plan.reassignments(), plan.brokers(), dryRun);
+        static String format(RebalanceReplicasResponse plan, boolean dryRun) {
+            return plan.getMovesList().isEmpty()
+                    ? "replicas are already balanced\n" + ReassignmentPrinter.loadTable(plan.getBrokersList())
+                    : ReassignmentPrinter.plan(plan.getMovesList(), plan.getBrokersList(), dryRun);
         }
-    }
-
-    static JsonObject toJson(BrokerDescription broker) {
-        return JsonObject.of(broker).rename("address", "client").rename("httpAddress", "http");
-    }
-
-    private static JsonObject toJson(ClusterDescription cluster) {
-        return JsonObject.of(cluster).with("brokers", cluster.brokers(), ClusterCommand::toJson);
     }
 }

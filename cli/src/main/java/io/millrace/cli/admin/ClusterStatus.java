@@ -2,17 +2,18 @@ package io.millrace.cli.admin;
 
 import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
-import io.millrace.client.admin.BrokerHealth;
-import io.millrace.client.admin.BrokerHealth.Affected;
-import io.millrace.client.admin.BrokerHealth.Problem;
-import io.millrace.client.admin.BrokerHealth.Status;
-import io.millrace.client.admin.BrokerListing;
-import io.millrace.client.admin.ClusterDescription;
-import io.millrace.client.admin.ClusterDescription.BrokerDescription;
-import io.millrace.client.admin.ReplicaRebalancePlan;
-import io.millrace.client.admin.TopicDescription;
 import io.millrace.protocol.ByteSize;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.v1.Affected;
+import io.millrace.protocol.v1.Broker;
+import io.millrace.protocol.v1.BrokerState;
+import io.millrace.protocol.v1.GetHealthResponse;
+import io.millrace.protocol.v1.GetHealthResponse.Status;
+import io.millrace.protocol.v1.GetMetadataResponse;
+import io.millrace.protocol.v1.Partition;
+import io.millrace.protocol.v1.Problem;
+import io.millrace.protocol.v1.RebalanceReplicasResponse;
+import io.millrace.protocol.v1.Topic;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -21,8 +22,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalInt;
-import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -35,27 +34,28 @@ final class ClusterStatus {
     private static final String TOPICS_LEGEND =
             "(ONLINE: partitions that have a leader; BROKER N: leaders/replicas on that broker)\n";
 
-    private final ClusterDescription cluster;
-    private final Map<Integer, BrokerListing> listings = new TreeMap<>();
-    private final List<TopicDescription> topics;
-    private final Map<Integer, BrokerHealth> health;
+    private final GetMetadataResponse cluster;
+    private final Map<Integer, BrokerState> listings = new TreeMap<>();
+    private final List<Topic> topics;
+    private final Map<Integer, GetHealthResponse> health;
     private final Instant at;
     private final List<Problem> problems;
 
     /** @param health the reports of the brokers that responded, by broker id */
     ClusterStatus(
-            ClusterDescription cluster,
-            List<BrokerListing> listings,
-            List<TopicDescription> topics,
-            Map<Integer, BrokerHealth> health,
+            GetMetadataResponse cluster,
+            List<BrokerState> listings,
+            List<Topic> topics,
+            Map<Integer, GetHealthResponse> health,
             Instant at) {
         this.cluster = cluster;
-        listings.forEach(broker -> this.listings.put(broker.id(), broker));
-        this.topics = topics;
+        listings.forEach(broker -> this.listings.put(broker.getBroker().getId(), broker));
+        this.topics =
+                topics.stream().sorted(Comparator.comparing(Topic::getName)).toList();
         this.health = new TreeMap<>(health);
         this.at = at;
         List<Problem> all = new ArrayList<>();
-        this.health.values().forEach(broker -> all.addAll(broker.problems()));
+        this.health.values().forEach(broker -> all.addAll(broker.getProblemsList()));
         unresponsive().ifPresent(all::add);
         this.problems = merged(all);
     }
@@ -66,21 +66,21 @@ final class ClusterStatus {
 
     /** Returns the names of the problems, or empty if the cluster is healthy. */
     Optional<String> problemNames() {
-        return problems.stream().map(Problem::name).reduce((first, second) -> first + ", " + second);
+        return problems.stream().map(Problem::getName).reduce((first, second) -> first + ", " + second);
     }
 
     private Status status() {
-        return problems.isEmpty() ? Status.OK : problems.get(0).severity();
+        return problems.isEmpty() ? Status.OK : problems.get(0).getSeverity();
     }
 
     /** Merges problems of the same kind from several brokers, and keeps the earliest start time. */
     static List<Problem> merged(List<Problem> all) {
         Map<String, List<Problem>> kinds = new LinkedHashMap<>();
-        all.forEach(problem ->
-                kinds.computeIfAbsent(problem.name(), name -> new ArrayList<>()).add(problem));
+        all.forEach(problem -> kinds.computeIfAbsent(problem.getName(), name -> new ArrayList<>())
+                .add(problem));
         return kinds.values().stream()
                 .map(ClusterStatus::mergeReports)
-                .sorted(Comparator.comparing(Problem::severity).reversed())
+                .sorted(Comparator.comparing(Problem::getSeverity).reversed())
                 .toList();
     }
 
@@ -91,46 +91,51 @@ final class ClusterStatus {
     private static Problem mergeReports(List<Problem> reports) {
         Map<String, Affected> subjects = new LinkedHashMap<>();
         reports.stream()
-                .flatMap(problem -> problem.affected().stream())
+                .flatMap(problem -> problem.getAffectedList().stream())
                 .forEach(resource -> subjects.merge(
-                        resource.subject(), resource, (a, b) -> a.since().isAfter(b.since()) ? b : a));
+                        resource.getSubject(), resource, (a, b) -> a.getSinceMillis() > b.getSinceMillis() ? b : a));
         Problem first = reports.get(0);
-        int listed =
-                reports.stream().mapToInt(problem -> problem.affected().size()).sum();
-        IntStream counts = reports.stream().mapToInt(Problem::count);
+        int listed = reports.stream().mapToInt(Problem::getAffectedCount).sum();
+        IntStream counts = reports.stream().mapToInt(Problem::getCount);
         int count = listed == subjects.size() ? counts.sum() : counts.max().orElse(0);
-        return new Problem(
-                first.name(),
-                first.severity(),
-                Math.max(subjects.size(), count),
-                subjects.values().stream()
-                        .map(Affected::since)
-                        .min(Comparator.naturalOrder())
-                        .orElse(first.since()),
-                first.remedy(),
-                List.copyOf(subjects.values()));
+        long sinceMillis = subjects.values().stream()
+                .mapToLong(Affected::getSinceMillis)
+                .min()
+                .orElse(first.getSinceMillis());
+        // A severity that a later release has added counts as critical.
+        Status severity = first.getSeverity() == Status.UNRECOGNIZED ? Status.CRITICAL : first.getSeverity();
+        return first.toBuilder()
+                .setSeverity(severity)
+                .setCount(Math.max(subjects.size(), count))
+                .setSinceMillis(sinceMillis)
+                .clearAffected()
+                .addAllAffected(subjects.values())
+                .build();
     }
 
     /** Returns a problem for the brokers that their peers can reach but that did not respond to this client. */
     private Optional<Problem> unresponsive() {
-        List<Affected> unresponsive = cluster.brokers().stream()
-                .filter(broker -> broker.alive() && !health.containsKey(broker.id()))
-                .map(broker -> new Affected(
-                        "broker " + broker.id(),
-                        "no response at " + broker.address() + ", although other brokers can reach it",
-                        at))
+        List<Affected> unresponsive = cluster.getBrokersList().stream()
+                .filter(broker -> broker.getAlive() && !health.containsKey(broker.getId()))
+                .map(broker -> Affected.newBuilder()
+                        .setSubject("broker " + broker.getId())
+                        .setDetail("no response at " + BrokerCommands.address(broker)
+                                + ", although other brokers can reach it")
+                        .setSinceMillis(at.toEpochMilli())
+                        .build())
                 .toList();
-        return problem(
-                "NO_RESPONSE",
-                unresponsive,
-                "Check that its client port is reachable from this host, and check millrace.client.advertised-host.");
-    }
-
-    private static Optional<Problem> problem(String name, List<Affected> affected, String remedy) {
-        return affected.isEmpty()
-                ? Optional.empty()
-                : Optional.of(new Problem(
-                        name, Status.WARNING, affected.size(), affected.get(0).since(), remedy, affected));
+        if (unresponsive.isEmpty()) {
+            return Optional.empty();
+        }
+        return Optional.of(Problem.newBuilder()
+                .setName("NO_RESPONSE")
+                .setSeverity(Status.WARNING)
+                .setCount(unresponsive.size())
+                .setSinceMillis(at.toEpochMilli())
+                .setRemedy("Check that its client port is reachable from this host, and check"
+                        + " millrace.client.advertised-host.")
+                .addAllAffected(unresponsive)
+                .build());
     }
 
     // ------------------------------------------------------------------------------------------------ text output
@@ -138,7 +143,7 @@ final class ClusterStatus {
     String text() {
         StringBuilder text = new StringBuilder();
         text.append("cluster ")
-                .append(cluster.clusterId())
+                .append(cluster.getClusterId())
                 .append(": ")
                 .append(status())
                 .append("\n\n");
@@ -158,27 +163,27 @@ final class ClusterStatus {
      */
     private String twoReplicasAdvice() {
         String commands = topics.stream()
-                .filter(topic -> !TopicName.isInternal(topic.name()))
-                .filter(topic -> topic.partitions().stream()
-                        .anyMatch(partition -> partition.replicas().size() == 2))
-                .map(topic -> "  millrace topic reassign " + topic.name() + " --replication-factor 3\n")
+                .filter(topic -> !TopicName.isInternal(topic.getName()))
+                .filter(topic ->
+                        topic.getPartitionsList().stream().anyMatch(partition -> partition.getReplicasCount() == 2))
+                .map(topic -> "  millrace topic reassign " + topic.getName() + " --replication-factor 3\n")
                 .collect(Collectors.joining());
         return commands.isEmpty()
                 ? ""
                 : "\nTopics with 2 replicas tolerate no broker failure or restart,"
                         + " because a Raft majority needs both.\n"
-                        + "To give them 3 replicas, " + (cluster.brokers().size() < 3 ? "add a broker and " : "")
+                        + "To give them 3 replicas, " + (cluster.getBrokersCount() < 3 ? "add a broker and " : "")
                         + "run:\n" + commands;
     }
 
     /** Returns a hint if a replica rebalance is in progress or recommended, and otherwise an empty string. */
-    static String rebalanceHint(ReplicaRebalancePlan plan) {
-        if (plan.inProgress()) {
+    static String rebalanceHint(RebalanceReplicasResponse plan) {
+        if (plan.getInProgress()) {
             return "\na replica rebalance is in progress: follow it with 'millrace broker list', or stop it with"
                     + " 'millrace cluster rebalance-replicas --stop'\n";
         }
-        return plan.recommended()
-                ? "\nreplicas are unbalanced (" + plan.reassignments().get(0).reason()
+        return plan.getRecommended()
+                ? "\nreplicas are unbalanced (" + plan.getMoves(0).getReason()
                         + "): run 'millrace cluster rebalance-replicas', or preview it with --dry-run\n"
                 : "";
     }
@@ -186,51 +191,50 @@ final class ClusterStatus {
     private Table brokers() {
         Table table = new Table(
                 "BROKER", "STATE", "LEADERS", "REPLICAS", "UNDER-REPLICATED", "MAX LAG", "DISK FREE", "ADDRESS");
-        for (BrokerDescription broker : cluster.brokers()) {
-            boolean isController = cluster.controllerId().equals(OptionalInt.of(broker.id()));
-            BrokerHealth report = health.get(broker.id());
-            String state = (report != null ? "up" : broker.alive() ? "no response" : "down")
-                    + (isController ? ", controller" : "")
+        for (Broker broker : cluster.getBrokersList()) {
+            GetHealthResponse report = health.get(broker.getId());
+            String state = (report != null ? "up" : broker.getAlive() ? "no response" : "down")
+                    + ClusterCommand.controllerSuffix(cluster, broker)
                     + listing(broker).map(BrokerCommands::drainSuffix).orElse("");
             if (report == null) {
-                table.row(broker.id(), state, "-", "-", "-", "-", "-", broker.address());
+                table.row(broker.getId(), state, "-", "-", "-", "-", "-", BrokerCommands.address(broker));
             } else {
                 table.row(
-                        broker.id(),
+                        broker.getId(),
                         state,
-                        report.leaders(),
-                        report.replicas(),
-                        report.underReplicated(),
-                        report.lagEntriesMax(),
-                        bytes(report.diskFreeBytes()),
-                        broker.address());
+                        report.getLeaders(),
+                        report.getReplicas(),
+                        report.getUnderReplicated(),
+                        report.getLagEntriesMax(),
+                        bytes(report.getDiskFreeBytes()),
+                        BrokerCommands.address(broker));
             }
         }
         return table;
     }
 
-    private Optional<BrokerListing> listing(BrokerDescription broker) {
-        return Optional.ofNullable(listings.get(broker.id()));
+    private Optional<BrokerState> listing(Broker broker) {
+        return Optional.ofNullable(listings.get(broker.getId()));
     }
 
     /** Returns a table of how many partitions of each topic each broker leads and hosts. */
     private Table partitions() {
         List<String> header = new ArrayList<>(List.of("TOPIC", "PARTITIONS", "ONLINE"));
-        cluster.brokers().forEach(broker -> header.add("BROKER " + broker.id()));
+        cluster.getBrokersList().forEach(broker -> header.add("BROKER " + broker.getId()));
         Table table = new Table(header.toArray(String[]::new));
-        for (TopicDescription topic : topics) {
+        for (Topic topic : topics) {
             List<Object> row = new ArrayList<>();
-            row.add(topic.name());
-            row.add(topic.partitions().size());
-            row.add(topic.partitions().stream()
-                    .filter(partition -> partition.leader().isPresent())
+            row.add(topic.getName());
+            row.add(topic.getPartitionsCount());
+            row.add(topic.getPartitionsList().stream()
+                    .filter(Partition::hasLeader)
                     .count());
-            for (BrokerDescription broker : cluster.brokers()) {
-                long led = topic.partitions().stream()
-                        .filter(partition -> partition.leader().equals(OptionalInt.of(broker.id())))
+            for (Broker broker : cluster.getBrokersList()) {
+                long led = topic.getPartitionsList().stream()
+                        .filter(partition -> partition.hasLeader() && partition.getLeader() == broker.getId())
                         .count();
-                long hosted = topic.partitions().stream()
-                        .filter(partition -> partition.replicas().contains(broker.id()))
+                long hosted = topic.getPartitionsList().stream()
+                        .filter(partition -> partition.getReplicasList().contains(broker.getId()))
                         .count();
                 row.add(hosted == 0 && led == 0 ? "-" : led + "/" + hosted);
             }
@@ -241,21 +245,21 @@ final class ClusterStatus {
 
     private String format(Problem problem) {
         StringBuilder text = new StringBuilder();
-        text.append(problem.severity())
+        text.append(problem.getSeverity())
                 .append(' ')
-                .append(problem.name())
-                .append(problem.count() > 1 ? " (" + problem.count() + ")" : "")
+                .append(problem.getName())
+                .append(problem.getCount() > 1 ? " (" + problem.getCount() + ")" : "")
                 .append(", for ")
-                .append(age(Duration.between(problem.since(), at)))
+                .append(age(Duration.between(Instant.ofEpochMilli(problem.getSinceMillis()), at)))
                 .append('\n');
-        problem.affected().stream().limit(AFFECTED_SHOWN).forEach(resource -> text.append("  ")
-                .append(resource.subject())
-                .append(resource.detail().isEmpty() ? "" : ": " + resource.detail())
+        problem.getAffectedList().stream().limit(AFFECTED_SHOWN).forEach(resource -> text.append("  ")
+                .append(resource.getSubject())
+                .append(resource.getDetail().isEmpty() ? "" : ": " + resource.getDetail())
                 .append('\n'));
-        if (problem.count() > AFFECTED_SHOWN) {
-            text.append("  and ").append(problem.count() - AFFECTED_SHOWN).append(" more\n");
+        if (problem.getCount() > AFFECTED_SHOWN) {
+            text.append("  and ").append(problem.getCount() - AFFECTED_SHOWN).append(" more\n");
         }
-        return text.append("  -> ").append(problem.remedy()).append('\n').toString();
+        return text.append("  -> ").append(problem.getRemedy()).append('\n').toString();
     }
 
     /** Formats an age. Clock skew between the broker and this host can make it negative, which is shown as 0. */
@@ -264,39 +268,29 @@ final class ClusterStatus {
         return seconds < 120 ? seconds + " s" : seconds < 7_200 ? seconds / 60 + " min" : seconds / 3_600 + " h";
     }
 
-    private static String bytes(OptionalLong bytes) {
-        return bytes.isEmpty() ? "-" : ByteSize.format(bytes.getAsLong());
+    private static String bytes(long bytes) {
+        return bytes < 0 ? "-" : ByteSize.format(bytes);
     }
 
     // ------------------------------------------------------------------------------------------------ JSON output
 
     JsonObject toJson() {
-        return JsonObject.of("clusterId", cluster.clusterId())
-                .with("at", at)
-                .with("status", status())
-                .with("controllerId", cluster.controllerId())
-                .with("brokers", cluster.brokers(), this::brokerJson)
-                .with("topics", topics, ClusterStatus::topicJson)
-                .with("problems", problems, problem -> JsonObject.of(problem).rename("name", "problem"));
+        return JsonObject.of("clusterId", cluster.getClusterId())
+                .with("atMillis", at.toEpochMilli())
+                .with("status", status().name())
+                .with("controllerId", cluster.hasControllerId() ? cluster.getControllerId() : null)
+                .with("brokers", cluster.getBrokersList(), this::brokerJson)
+                .with("topics", topics, topic -> JsonObject.of("name", topic.getName())
+                        .with("partitions", topic.getPartitionsList()))
+                .with("problems", problems);
     }
 
-    private JsonObject brokerJson(BrokerDescription broker) {
-        BrokerHealth report = health.get(broker.id());
-        JsonObject json = ClusterCommand.toJson(broker)
-                .without("listeners")
+    private JsonObject brokerJson(Broker broker) {
+        return JsonObject.of("broker", broker)
                 .with(
                         "draining",
-                        listing(broker).filter(BrokerListing::draining).isPresent())
-                .with("responsive", report != null);
-        return report == null
-                ? json
-                : json.withAll(report).without("brokerId").without("problems").withoutNulls();
-    }
-
-    private static JsonObject topicJson(TopicDescription topic) {
-        return JsonObject.of("name", topic.name()).with("partitions", topic.partitions(), partition -> new JsonObject()
-                .with("partition", partition.partition())
-                .with("leader", partition.leader())
-                .with("replicas", partition.replicas()));
+                        listing(broker).filter(BrokerState::getDraining).isPresent())
+                .with("responsive", health.containsKey(broker.getId()))
+                .with("health", health.get(broker.getId()));
     }
 }

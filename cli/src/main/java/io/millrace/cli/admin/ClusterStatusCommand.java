@@ -4,13 +4,26 @@ import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ErrorFormatter;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.Admin;
-import io.millrace.client.admin.ClusterDescription;
+import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.Broker;
+import io.millrace.protocol.v1.ClusterServiceGrpc;
+import io.millrace.protocol.v1.GetHealthRequest;
+import io.millrace.protocol.v1.GetHealthResponse;
+import io.millrace.protocol.v1.GetMetadataRequest;
+import io.millrace.protocol.v1.GetMetadataResponse;
+import io.millrace.protocol.v1.ListTopicsRequest;
+import io.millrace.protocol.v1.RebalanceReplicasRequest;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -43,6 +56,9 @@ final class ClusterStatusCommand implements Runnable {
     private static final String CLEAR = "\u001b[H\u001b[2J";
 
     private static final String DEFAULT_INTERVAL = "2s";
+
+    /** A broker responds within 2 s. A health check must not wait long for one that hangs. */
+    private static final Duration HEALTH_TIMEOUT = Duration.ofSeconds(4);
 
     private final Console console;
 
@@ -79,15 +95,15 @@ final class ClusterStatusCommand implements Runnable {
         }
         try (MillraceClient client = connection.client(console)) {
             if (watch == null) {
-                ClusterStatus status = wait.check(console, () -> read(client.admin()), ClusterStatus::problemNames);
-                console.print(render(client.admin(), status));
+                ClusterStatus status = wait.check(console, () -> read(client), ClusterStatus::problemNames);
+                console.print(render(client, status));
                 if (wait.isSet() && !status.isHealthy()) {
                     throw new CliException("timed out waiting for the status OK; solve the problems above");
                 }
                 return;
             }
             while (true) {
-                console.print((json ? "" : CLEAR) + renderOrError(client.admin()));
+                console.print((json ? "" : CLEAR) + renderOrError(client));
                 Thread.sleep(watch.toMillis());
             }
         } catch (InterruptedException e) {
@@ -95,42 +111,63 @@ final class ClusterStatusCommand implements Runnable {
         }
     }
 
-    private static ClusterStatus read(Admin admin) {
-        ClusterDescription cluster = admin.describeCluster();
+    private static ClusterStatus read(MillraceClient client) {
+        GetMetadataResponse cluster =
+                client.call(ClusterServiceGrpc.getGetMetadataMethod(), GetMetadataRequest.getDefaultInstance());
+        var allTopics = ListTopicsRequest.newBuilder().setIncludeInternal(true).build();
         return new ClusterStatus(
                 cluster,
-                admin.listBrokers(),
-                admin.listTopics(true),
-                admin.describeHealth(cluster.brokers()),
+                BrokerCommands.list(client),
+                client.call(AdminServiceGrpc.getListTopicsMethod(), allTopics).getTopicsList(),
+                readHealth(client, cluster.getBrokersList()),
                 Instant.now());
     }
 
-    private String render(Admin admin, ClusterStatus status) {
-        return json ? status.toJson().line() : status.text() + (status.isHealthy() ? rebalanceHint(admin) : "");
+    /** Asks all brokers in parallel. Returns the responses by broker id. */
+    private static Map<Integer, GetHealthResponse> readHealth(MillraceClient client, List<Broker> brokers) {
+        Map<Integer, GetHealthResponse> health = new ConcurrentHashMap<>();
+        List<CompletableFuture<Void>> requests = brokers.stream()
+                .map(broker -> CompletableFuture.runAsync(
+                        () -> healthOf(client, broker).ifPresent(report -> health.put(broker.getId(), report)),
+                        request -> new Thread(request, "health-" + broker.getId()).start()))
+                .toList();
+        requests.forEach(CompletableFuture::join);
+        return health;
+    }
+
+    private static Optional<GetHealthResponse> healthOf(MillraceClient client, Broker broker) {
+        try {
+            return Optional.of(client.call(
+                    new HostPort(broker.getHost(), broker.getPort()),
+                    ClusterServiceGrpc.getGetHealthMethod(),
+                    GetHealthRequest.getDefaultInstance(),
+                    HEALTH_TIMEOUT));
+        } catch (MillraceException e) {
+            return Optional.empty(); // The status shows that the broker did not respond.
+        }
+    }
+
+    private String render(MillraceClient client, ClusterStatus status) {
+        return json ? status.toJson().line() : status.text() + (status.isHealthy() ? rebalanceHint(client) : "");
     }
 
     /** Returns a rebalancing hint for a healthy cluster. */
-    private static String rebalanceHint(Admin admin) {
+    private static String rebalanceHint(MillraceClient client) {
         try {
-            return ClusterStatus.rebalanceHint(admin.rebalanceReplicas(true));
+            var request = RebalanceReplicasRequest.newBuilder().setDryRun(true).build();
+            return ClusterStatus.rebalanceHint(client.call(AdminServiceGrpc.getRebalanceReplicasMethod(), request));
         } catch (MillraceException e) {
             return ""; // a new problem will show up in the next status
         }
     }
 
     /** Renders errors instead of throwing them, so that {@code --watch} keeps running until the cluster recovers. */
-    private String renderOrError(Admin admin) {
+    private String renderOrError(MillraceClient client) {
         try {
-            return render(admin, read(admin));
+            return render(client, read(client));
         } catch (MillraceException e) {
             String error = ErrorFormatter.describe(e);
-            return json
-                    ? Json.line(out -> {
-                        out.writeStartObject();
-                        out.writeStringField("error", error);
-                        out.writeEndObject();
-                    })
-                    : "millrace: " + error + "\n";
+            return json ? JsonObject.of("error", error).line() : "millrace: " + error + "\n";
         }
     }
 }

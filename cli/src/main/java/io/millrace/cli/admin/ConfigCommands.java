@@ -2,14 +2,24 @@ package io.millrace.cli.admin;
 
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.BrokerConfig;
+import io.millrace.client.admin.ClusterDescription.BrokerDescription;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.AlterBrokerConfigRequest;
+import io.millrace.protocol.v1.BrokerSetting;
+import io.millrace.protocol.v1.ConfigOverrides;
+import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
+import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.ArgGroup;
@@ -59,6 +69,13 @@ final class ConfigCommands implements Runnable {
             return all || broker == null ? OptionalInt.empty() : OptionalInt.of(broker);
         }
 
+        /** Changes the overrides of this scope. Returns whether any of them changed. */
+        boolean alter(MillraceClient client, AlterBrokerConfigRequest.Builder request) {
+            broker().ifPresent(request::setBrokerId);
+            return client.call(AdminServiceGrpc.getAlterBrokerConfigMethod(), request.build())
+                    .getChanged();
+        }
+
         static String format(OptionalInt broker) {
             return broker.isPresent() ? "broker " + broker.getAsInt() : "all brokers";
         }
@@ -71,6 +88,8 @@ final class ConfigCommands implements Runnable {
                     "Show the dynamic overrides. With --broker, show all effective settings of that broker, where each value"
                             + " comes from, and whether it can be changed without a restart.")
     static final class Describe extends ClientCommand {
+        private static final Duration BROKER_TIMEOUT = Duration.ofSeconds(10);
+
         @ArgGroup
         private Scope scope = new Scope();
 
@@ -83,59 +102,60 @@ final class ConfigCommands implements Runnable {
 
         @Override
         protected void run(MillraceClient client) {
-            BrokerConfig config = client.admin().describeBrokerConfig(scope.broker());
+            DescribeBrokerConfigResponse config = describe(client);
             boolean singleBroker = scope.broker().isPresent();
             console.print(
                     json
-                            ? toJson(config, singleBroker, scope.all).line()
+                            ? Json.line(config)
                             : singleBroker ? settings(config).toString() : overrides(config, scope.all));
         }
 
-        static Table settings(BrokerConfig config) {
+        /** Any broker knows all overrides, but only its own effective settings. */
+        private DescribeBrokerConfigResponse describe(MillraceClient client) {
+            var method = AdminServiceGrpc.getDescribeBrokerConfigMethod();
+            var request = DescribeBrokerConfigRequest.getDefaultInstance();
+            if (scope.broker().isEmpty()) {
+                return client.call(method, request);
+            }
+            int id = scope.broker().getAsInt();
+            BrokerDescription broker = client.admin().describeCluster().brokers().stream()
+                    .filter(candidate -> candidate.id() == id)
+                    .findFirst()
+                    .orElseThrow(() -> new MillraceException(
+                            ErrorCode.UNKNOWN_BROKER,
+                            "Broker " + id + " is not registered in the cluster",
+                            Map.of("broker", "" + id)));
+            return client.call(broker.address(), method, request, BROKER_TIMEOUT);
+        }
+
+        static Table settings(DescribeBrokerConfigResponse config) {
             Table table = new Table("SETTING", "VALUE", "SOURCE", "LOCATION", "DYNAMIC");
-            for (BrokerConfig.Setting setting : config.settings()) {
+            for (BrokerSetting setting : config.getSettingsList()) {
                 table.row(
-                        setting.key(),
-                        setting.value(),
-                        setting.source(),
-                        setting.location().isEmpty() ? "-" : setting.location(),
-                        setting.dynamic() ? "yes" : "no");
+                        setting.getKey(),
+                        setting.getValue(),
+                        setting.getOrigin(),
+                        setting.getLocation().isEmpty() ? "-" : setting.getLocation(),
+                        setting.getLive() ? "yes" : "no");
             }
             return table;
         }
 
         /** @param clusterWideOnly whether to show only the cluster-wide overrides */
-        static String overrides(BrokerConfig config, boolean clusterWideOnly) {
+        static String overrides(DescribeBrokerConfigResponse config, boolean clusterWideOnly) {
             Table table = new Table("SCOPE", "SETTING", "VALUE");
             boolean isEmpty = true;
-            for (var overrides : config.overrides().entrySet()) {
-                if (!clusterWideOnly || overrides.getKey().isEmpty()) {
-                    overrides
-                            .getValue()
-                            .forEach((name, value) -> table.row(Scope.format(overrides.getKey()), name, value));
-                    isEmpty &= overrides.getValue().isEmpty();
+            for (ConfigOverrides overrides : config.getOverridesList()) {
+                if (!clusterWideOnly || !overrides.hasBrokerId()) {
+                    String scope = Scope.format(
+                            overrides.hasBrokerId() ? OptionalInt.of(overrides.getBrokerId()) : OptionalInt.empty());
+                    new TreeMap<>(overrides.getSettingsMap()).forEach((name, value) -> table.row(scope, name, value));
+                    isEmpty &= overrides.getSettingsCount() == 0;
                 }
             }
             return isEmpty
                     ? "no " + (clusterWideOnly ? "cluster-wide " : "") + "dynamic overrides are set\n"
                     : table.toString();
-        }
-
-        private static JsonObject toJson(BrokerConfig config, boolean singleBroker, boolean clusterWideOnly) {
-            if (singleBroker) {
-                return JsonObject.of(config)
-                        .without("overrides")
-                        .with("settings", config.settings(), setting -> JsonObject.of(setting)
-                                .rename("source", "origin")
-                                .rename("dynamic", "live"));
-            }
-            JsonObject overrides = new JsonObject();
-            config.overrides().forEach((broker, settings) -> {
-                if (broker.isEmpty() || !clusterWideOnly) {
-                    overrides.with(broker.isPresent() ? "" + broker.getAsInt() : "all", settings);
-                }
-            });
-            return JsonObject.of("overrides", overrides);
         }
     }
 
@@ -162,7 +182,7 @@ final class ConfigCommands implements Runnable {
 
         @Override
         protected void run(MillraceClient client) {
-            client.admin().alterBrokerConfig(scope.broker(), settings, List.of());
+            scope.alter(client, AlterBrokerConfigRequest.newBuilder().putAllSettings(settings));
             console.print("set for " + Scope.format(scope.broker()) + ": " + settings + "\n");
         }
     }
@@ -186,8 +206,9 @@ final class ConfigCommands implements Runnable {
 
         @Override
         protected void run(MillraceClient client) {
-            console.print(
-                    format(client.admin().alterBrokerConfig(scope.broker(), Map.of(), names), scope.broker(), names));
+            boolean changed =
+                    scope.alter(client, AlterBrokerConfigRequest.newBuilder().addAllResetSettings(names));
+            console.print(format(changed, scope.broker(), names));
         }
 
         static String format(boolean changed, OptionalInt broker, List<String> names) {

@@ -4,14 +4,19 @@ import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.BrokerListing;
-import io.millrace.client.admin.QuorumDescription;
-import io.millrace.client.admin.QuorumDescription.Role;
 import io.millrace.client.common.MillraceException;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.Broker;
+import io.millrace.protocol.v1.BrokerState;
+import io.millrace.protocol.v1.QuorumMember;
+import io.millrace.protocol.v1.QuorumMember.Role;
+import io.millrace.protocol.v1.UndrainBrokerRequest;
+import io.millrace.protocol.v1.UnregisterBrokerRequest;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
+import java.util.Map;
 import java.util.function.IntPredicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -56,12 +61,12 @@ final class DecommissionCommand extends ClientCommand {
 
     @Override
     protected void run(MillraceClient client) {
-        List<BrokerListing> before = client.admin().listBrokers();
+        List<BrokerState> before = BrokerCommands.list(client);
         Integer lastKept = above;
         List<Integer> brokers = lastKept == null
                 ? named.stream().distinct().toList()
                 : before.stream()
-                        .map(BrokerListing::id)
+                        .map(it -> it.getBroker().getId())
                         .filter(id -> id > lastKept)
                         .toList();
         if (brokers.isEmpty()) {
@@ -85,18 +90,20 @@ final class DecommissionCommand extends ClientCommand {
      * Starts the drain of every given broker before it waits for any, so that few replicas move to a broker that is also
      * being removed. If one drain is refused, cancels those that this call has started.
      */
-    private void startDrains(MillraceClient client, List<Integer> brokers, List<BrokerListing> before) {
+    private void startDrains(MillraceClient client, List<Integer> brokers, List<BrokerState> before) {
         List<Integer> started = new ArrayList<>();
         try {
             for (int broker : brokers) {
-                ReassignmentPrinter.print(console, client.admin().drainBroker(broker, dryRun), dryRun);
-                if (!dryRun && before.stream().noneMatch(it -> it.id() == broker && it.draining())) {
+                BrokerCommands.startDrain(console, client, broker, dryRun);
+                if (!dryRun && before.stream().noneMatch(it -> it.getBroker().getId() == broker && it.getDraining())) {
                     started.add(broker);
                 }
             }
         } catch (MillraceException e) {
             for (int broker : started) {
-                client.admin().undrainBroker(broker);
+                var request =
+                        UndrainBrokerRequest.newBuilder().setBrokerId(broker).build();
+                client.call(AdminServiceGrpc.getUndrainBrokerMethod(), request);
                 console.report("cancelled the drain of broker " + broker + "\n");
             }
             throw e;
@@ -122,35 +129,41 @@ final class DecommissionCommand extends ClientCommand {
         while (isAlive(client, broker)) {
             pause(BrokerCommands.INTERRUPTED_MESSAGE);
         }
-        client.admin().unregisterBroker(broker);
+        var request = UnregisterBrokerRequest.newBuilder().setBrokerId(broker).build();
+        client.call(AdminServiceGrpc.getUnregisterBrokerMethod(), request);
         console.print("broker " + broker + " is decommissioned\n");
     }
 
     private static boolean isAlive(MillraceClient client, int broker) {
-        return BrokerCommands.find(client, broker).filter(BrokerListing::alive).isPresent();
+        return BrokerCommands.find(client, broker)
+                .filter(it -> it.getBroker().getAlive())
+                .isPresent();
     }
 
     private static boolean isVoter(MillraceClient client, int broker) {
         return BrokerCommands.find(client, broker)
-                .filter(BrokerListing::metadataVoter)
+                .filter(BrokerState::getMetadataVoter)
                 .isPresent();
     }
 
     /** Fails if a draining broker remains a voter, because no broker can replace it and the quorum does not shrink. */
     private static void requireReplacement(MillraceClient client, int broker) {
-        QuorumDescription quorum = client.admin().listVoters();
-        IntPredicate votes = id -> quorum.roleOf(id)
-                .filter(role -> role == Role.VOTER || role == Role.RECOVERING)
-                .isPresent();
-        List<BrokerListing> brokers = client.admin().listBrokers();
-        List<BrokerListing> remaining =
-                brokers.stream().filter(other -> !other.draining()).toList();
+        Map<Integer, Role> roles = VoterCommands.list(client).getMembersList().stream()
+                .collect(Collectors.toMap(QuorumMember::getBrokerId, QuorumMember::getRole));
+        IntPredicate votes = id -> roles.get(id) == Role.VOTER || roles.get(id) == Role.RECOVERING;
+        List<BrokerState> brokers = BrokerCommands.list(client);
+        List<Broker> remaining = brokers.stream()
+                .filter(other -> !other.getDraining())
+                .map(BrokerState::getBroker)
+                .toList();
         boolean shrinks = remaining.size()
-                < brokers.stream().mapToInt(BrokerListing::id).filter(votes).count();
+                < brokers.stream()
+                        .mapToInt(other -> other.getBroker().getId())
+                        .filter(votes)
+                        .count();
         boolean hasSpare = remaining.stream()
-                .anyMatch(other -> other.alive()
-                        && !votes.test(other.id())
-                        && !quorum.roleOf(other.id()).equals(Optional.of(Role.EXCLUDED)));
+                .anyMatch(other ->
+                        other.getAlive() && !votes.test(other.getId()) && roles.get(other.getId()) != Role.EXCLUDED);
         if (votes.test(broker) && !shrinks && !hasSpare) {
             throw new CliException(
                     "broker " + broker + " is a metadata voter, and no other broker can replace it; start"

@@ -2,10 +2,15 @@ package io.millrace.cli.admin;
 
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.FeatureDescription;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.BrokerFeatures;
+import io.millrace.protocol.v1.DescribeFeaturesRequest;
+import io.millrace.protocol.v1.DescribeFeaturesResponse;
+import io.millrace.protocol.v1.UpgradeFeaturesRequest;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -30,31 +35,33 @@ final class FeaturesCommand extends ClientCommand {
 
     @Override
     protected void run(MillraceClient client) {
-        FeatureDescription features = client.admin().describeFeatures();
-        console.print(json ? toJson(features).line() : table(features));
+        DescribeFeaturesResponse features = describe(client);
+        console.print(json ? Json.line(features) : table(features));
     }
 
     /**
      * Returns the highest level that all brokers support. If only some support a higher level than the current one,
      * returns the next level, so that the command fails and names a broker that is not upgraded.
      */
-    static int defaultLevel(FeatureDescription features) {
-        boolean canRise = features.brokers().stream().anyMatch(broker -> broker.max() > features.level());
-        return Math.max(features.commonLevelMax(), features.level() + (canRise ? 1 : 0));
+    static int defaultLevel(DescribeFeaturesResponse features) {
+        int level = features.getFeatureLevel();
+        List<Integer> supported = features.getBrokersList().stream()
+                .map(BrokerFeatures::getLevelMax)
+                .toList();
+        int common = supported.stream().min(Integer::compare).orElse(level);
+        boolean canRise = supported.stream().anyMatch(max -> max > level);
+        return Math.max(common, level + (canRise ? 1 : 0));
     }
 
-    private static String table(FeatureDescription features) {
+    private static String table(DescribeFeaturesResponse features) {
         Table table = new Table("BROKER", "MIN", "MAX");
-        features.brokers().forEach(broker -> table.row(broker.brokerId(), broker.min(), broker.max()));
-        return "feature level " + features.level() + "\n" + table;
+        features.getBrokersList()
+                .forEach(broker -> table.row(broker.getBrokerId(), broker.getLevelMin(), broker.getLevelMax()));
+        return "feature level " + features.getFeatureLevel() + "\n" + table;
     }
 
-    private static JsonObject toJson(FeatureDescription features) {
-        return JsonObject.of(features)
-                .rename("level", "featureLevel")
-                .with("brokers", features.brokers(), broker -> JsonObject.of(broker)
-                        .rename("min", "levelMin")
-                        .rename("max", "levelMax"));
+    private static DescribeFeaturesResponse describe(MillraceClient client) {
+        return client.call(AdminServiceGrpc.getDescribeFeaturesMethod(), DescribeFeaturesRequest.getDefaultInstance());
     }
 
     @Command(
@@ -74,8 +81,11 @@ final class FeaturesCommand extends ClientCommand {
 
         @Override
         protected void run(MillraceClient client) {
-            int target = level != null ? level : defaultLevel(client.admin().describeFeatures());
-            boolean changed = client.admin().upgradeFeatures(target);
+            int target = level != null ? level : defaultLevel(describe(client));
+            var request =
+                    UpgradeFeaturesRequest.newBuilder().setFeatureLevel(target).build();
+            boolean changed = client.call(AdminServiceGrpc.getUpgradeFeaturesMethod(), request)
+                    .getChanged();
             console.print("the feature level is " + (changed ? "now " : "already ") + target + "\n");
         }
     }

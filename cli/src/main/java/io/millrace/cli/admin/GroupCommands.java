@@ -3,25 +3,29 @@ package io.millrace.cli.admin;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.GroupDescription;
-import io.millrace.client.admin.GroupDescription.MemberDescription;
-import io.millrace.client.admin.GroupDescription.PartitionProgress;
-import io.millrace.client.admin.GroupListing;
 import io.millrace.client.admin.OffsetReset;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.v1.DescribeGroupRequest;
+import io.millrace.protocol.v1.DescribeGroupResponse;
+import io.millrace.protocol.v1.GroupMember;
+import io.millrace.protocol.v1.GroupPartition;
+import io.millrace.protocol.v1.GroupServiceGrpc;
+import io.millrace.protocol.v1.GroupState;
+import io.millrace.protocol.v1.GroupSummary;
+import io.millrace.protocol.v1.ListGroupsRequest;
+import io.millrace.protocol.v1.ListGroupsResponse;
+import io.millrace.protocol.v1.TopicPartitions;
 import java.time.DateTimeException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -69,22 +73,19 @@ public final class GroupCommands implements Runnable {
 
         @Override
         protected void run(MillraceClient client) {
-            List<GroupListing> groups = client.admin().listGroups();
-            console.print(json ? toJson(groups).line() : table(groups));
+            ListGroupsResponse groups =
+                    client.call(GroupServiceGrpc.getListGroupsMethod(), ListGroupsRequest.getDefaultInstance());
+            console.print(json ? Json.line(groups) : table(groups.getGroupsList()));
         }
 
-        private static String table(List<GroupListing> groups) {
+        private static String table(List<GroupSummary> groups) {
             Table table = new Table("GROUP", "STATE", "MEMBERS", "PROTOCOL");
             groups.forEach(group -> table.row(
-                    group.groupId(),
-                    group.state(),
-                    group.members(),
-                    group.protocol().isEmpty() ? UNKNOWN : group.protocol()));
+                    group.getGroup(),
+                    stateName(group.getState()),
+                    group.getMembers(),
+                    group.getProtocol().isEmpty() ? UNKNOWN : group.getProtocol()));
             return table.toString();
-        }
-
-        private static JsonObject toJson(List<GroupListing> groups) {
-            return JsonObject.of("groups", groups, group -> JsonObject.of(group).rename("groupId", "group"));
         }
     }
 
@@ -109,75 +110,63 @@ public final class GroupCommands implements Runnable {
 
         @Override
         protected void run(MillraceClient client) {
-            GroupDescription found = client.admin().describeGroup(group);
+            var request = DescribeGroupRequest.newBuilder().setGroup(group).build();
+            DescribeGroupResponse found = client.call(GroupServiceGrpc.getDescribeGroupMethod(), request);
             console.print(
-                    json
-                            ? toJson(found).line()
-                            : summary(found) + (members ? memberTable(found) : partitionTable(found)));
+                    json ? Json.line(found) : summary(found) + (members ? memberTable(found) : partitionTable(found)));
         }
 
-        private static String summary(GroupDescription group) {
-            return group.groupId() + ": " + group.state() + ", "
-                    + Text.count(group.members().size(), "member", "members")
-                    + (group.protocol().isEmpty() ? "" : ", protocol " + group.protocol())
-                    + (group.assignor().isEmpty() ? "" : ", assignor " + group.assignor())
-                    + ", epoch " + group.epoch() + "\n";
+        private static String summary(DescribeGroupResponse group) {
+            return group.getGroup() + ": " + stateName(group.getState()) + ", "
+                    + Text.count(group.getMembersCount(), "member", "members")
+                    + (group.getProtocol().isEmpty() ? "" : ", protocol " + group.getProtocol())
+                    + (group.getAssignor().isEmpty() ? "" : ", assignor " + group.getAssignor())
+                    + ", epoch " + group.getEpoch() + "\n";
         }
 
-        private static Table partitionTable(GroupDescription group) {
+        private static Table partitionTable(DescribeGroupResponse group) {
             Table table = new Table("TOPIC", "PARTITION", "COMMITTED", "LATEST", "LAG", "MEMBER", "CLIENT", "HOST");
-            Map<String, MemberDescription> byId = new HashMap<>();
-            group.members().forEach(member -> byId.put(member.memberId(), member));
-            for (PartitionProgress partition : group.partitions()) {
-                Optional<MemberDescription> owner = partition.memberId().map(byId::get);
+            Map<String, GroupMember> byId = new HashMap<>();
+            group.getMembersList().forEach(member -> byId.put(member.getMemberId(), member));
+            for (GroupPartition partition : group.getPartitionsList()) {
+                GroupMember owner = byId.getOrDefault(partition.getMemberId(), GroupMember.getDefaultInstance());
                 table.row(
-                        partition.partition().topic(),
-                        partition.partition().partition(),
-                        GroupCommands.orPlaceholder(partition.committedOffset()),
-                        GroupCommands.orPlaceholder(partition.endOffset()),
-                        GroupCommands.orPlaceholder(partition.lag()),
-                        partition.memberId().orElse(UNKNOWN),
-                        orPlaceholder(Text.printable(
-                                owner.map(MemberDescription::clientId).orElse(""))),
-                        orPlaceholder(owner.map(MemberDescription::clientHost).orElse("")));
+                        partition.getTopic(),
+                        partition.getPartition(),
+                        partition.hasCommittedOffset() ? partition.getCommittedOffset() : UNKNOWN,
+                        partition.hasLatestOffset() ? partition.getLatestOffset() : UNKNOWN,
+                        partition.hasLag() ? partition.getLag() : UNKNOWN,
+                        partition.hasMemberId() ? partition.getMemberId() : UNKNOWN,
+                        orPlaceholder(Text.printable(owner.getClientId())),
+                        orPlaceholder(owner.getClientHost()));
             }
             return table;
         }
 
-        private static Table memberTable(GroupDescription group) {
+        private static Table memberTable(DescribeGroupResponse group) {
             Table table = new Table("MEMBER", "INSTANCE", "RACK", "PARTITIONS", "REVOKING", "CLIENT", "HOST");
-            for (MemberDescription member : group.members()) {
+            for (GroupMember member : group.getMembersList()) {
                 table.row(
-                        member.memberId() + (member.disconnected() ? " (disconnected)" : ""),
-                        orPlaceholder(member.instanceId()),
-                        orPlaceholder(member.rack()),
-                        names(member.assignment()),
-                        names(member.revoking()),
-                        orPlaceholder(Text.printable(member.clientId())),
-                        orPlaceholder(member.clientHost()));
+                        member.getMemberId() + (member.getTemporarilyLeft() ? " (disconnected)" : ""),
+                        orPlaceholder(member.getSubscription().getInstanceId()),
+                        orPlaceholder(member.getSubscription().getRack()),
+                        names(member.getAssignmentList()),
+                        names(member.getRevokingList()),
+                        orPlaceholder(Text.printable(member.getClientId())),
+                        orPlaceholder(member.getClientHost()));
             }
             return table;
         }
 
-        private static String names(List<TopicPartition> partitions) {
-            return orPlaceholder(
-                    partitions.stream().map(TopicPartition::toString).collect(Collectors.joining(",")));
+        private static String names(List<TopicPartitions> topics) {
+            return orPlaceholder(topics.stream()
+                    .flatMap(topic ->
+                            topic.getPartitionsList().stream().map(number -> Text.partition(topic.getTopic(), number)))
+                    .collect(Collectors.joining(",")));
         }
 
         private static String orPlaceholder(String text) {
             return text.isEmpty() ? UNKNOWN : text;
-        }
-
-        private static JsonObject toJson(GroupDescription group) {
-            return JsonObject.of(group)
-                    .rename("groupId", "group")
-                    .with("members", group.members(), member -> JsonObject.of(member)
-                            .with("assignment", member.assignment(), TopicPartition::toString)
-                            .with("revoking", member.revoking(), TopicPartition::toString)
-                            .rename("disconnected", "temporarilyLeft"))
-                    .with("partitions", group.partitions(), partition -> JsonObject.of(partition)
-                            .rename("endOffset", "latestOffset")
-                            .order("lag", "metadata", "memberId"));
         }
     }
 
@@ -247,7 +236,7 @@ public final class GroupCommands implements Runnable {
                 table.row(
                         reset.partition().topic(),
                         reset.partition().partition(),
-                        orPlaceholder(reset.before()),
+                        reset.before().isPresent() ? reset.before().getAsLong() : UNKNOWN,
                         reset.after());
             }
             console.print(table.toString());
@@ -317,7 +306,7 @@ public final class GroupCommands implements Runnable {
         }
     }
 
-    private static String orPlaceholder(OptionalLong value) {
-        return value.isPresent() ? Long.toString(value.getAsLong()) : UNKNOWN;
+    private static String stateName(GroupState state) {
+        return Text.withoutPrefix("GROUP_STATE_", state);
     }
 }

@@ -1,6 +1,6 @@
 package io.millrace.cli.admin;
 
-import io.millrace.client.admin.TopicDescription.PartitionDescription;
+import io.millrace.protocol.v1.PartitionState;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -17,17 +17,14 @@ record HotPartition(int partition, long records, long topicRecords) {
     private static final double RATIO_MIN = 3;
 
     /** Returns empty if the writes are few or even, or if a leader did not report its high watermark. */
-    static Optional<HotPartition> find(List<PartitionDescription> partitions) {
-        if (partitions.size() < 2
-                || partitions.stream().anyMatch(one -> one.highWatermark().isEmpty())) {
+    static Optional<HotPartition> find(List<PartitionState> partitions) {
+        if (partitions.size() < 2 || partitions.stream().anyMatch(one -> !one.hasHighWatermark())) {
             return Optional.empty();
         }
-        long total = partitions.stream()
-                .mapToLong(one -> one.highWatermark().orElseThrow())
-                .sum();
+        long total =
+                partitions.stream().mapToLong(PartitionState::getHighWatermark).sum();
         return partitions.stream()
-                .map(one ->
-                        new HotPartition(one.partition(), one.highWatermark().orElseThrow(), total))
+                .map(one -> new HotPartition(one.getPartition(), one.getHighWatermark(), total))
                 .max(Comparator.comparingLong(HotPartition::records))
                 .filter(busiest -> busiest.records >= RECORDS_MIN
                         && busiest.records >= RATIO_MIN * (total - busiest.records) / (partitions.size() - 1));

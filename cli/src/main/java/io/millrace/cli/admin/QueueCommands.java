@@ -4,6 +4,7 @@ import io.millrace.cli.records.QueueConsumeCommand;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
@@ -11,15 +12,24 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.OffsetReset;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
-import io.millrace.client.queue.ShareGroupDescription;
 import io.millrace.client.queue.ShareGroupListing;
 import io.millrace.client.queue.ShareGroupTotals;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.v1.DescribeShareGroupRequest;
+import io.millrace.protocol.v1.ExpressionFailures;
+import io.millrace.protocol.v1.FairnessKeyBacklog;
+import io.millrace.protocol.v1.PriorityBacklog;
+import io.millrace.protocol.v1.QueueServiceGrpc;
+import io.millrace.protocol.v1.ShareGroupDescription;
+import io.millrace.protocol.v1.ShareGroupMember;
+import io.millrace.protocol.v1.ShareGroupPartition;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -65,9 +75,10 @@ public final class QueueCommands extends CommandGroup {
                         totals.<Object>map(ShareGroupTotals::backlog).orElse("?"),
                         totals.map(ListAll::oldest).orElse("?"),
                         totals.<Object>map(ShareGroupTotals::deadLettered).orElse("?"));
-                objects.add(JsonObject.of(group)
-                        .rename("name", "group")
-                        .with("totals", totals.map(QueueCommands::withAgeMillis)));
+                objects.add(JsonObject.of("group", group.name())
+                        .with("members", group.members())
+                        .with("paused", group.paused())
+                        .with("totals", totals.map(ListAll::toJson).orElse(null)));
             }
             console.print(json ? JsonObject.of("groups", objects).line() : table.toString());
         }
@@ -82,6 +93,15 @@ public final class QueueCommands extends CommandGroup {
                 }
                 return Optional.empty();
             }
+        }
+
+        private static JsonObject toJson(ShareGroupTotals totals) {
+            return JsonObject.of("backlog", totals.backlog())
+                    .with(
+                            "oldestAgeMillis",
+                            totals.oldestAge().map(Duration::toMillis).orElse(null))
+                    .with("oldestAgeIsLowerBound", totals.oldestAgeIsLowerBound())
+                    .with("deadLettered", totals.deadLettered());
         }
 
         private static String oldest(ShareGroupTotals totals) {
@@ -107,84 +127,84 @@ public final class QueueCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            ShareGroupDescription group = client.queueAdmin().describeGroup(name);
-            console.print(json ? toJson(group).line() : text(group));
+            var request = DescribeShareGroupRequest.newBuilder().setGroup(name).build();
+            ShareGroupDescription group = client.call(QueueServiceGrpc.getDescribeShareGroupMethod(), request);
+            console.print(json ? Json.line(group) : text(group));
         }
 
         private static String text(ShareGroupDescription group) {
             Table partitions = new Table("PARTITION", "START", "BACKLOG", "LEASED", "DELAYED", "DEAD-LETTERED", "LOST");
-            for (ShareGroupDescription.Progress progress : group.partitions()) {
+            for (ShareGroupPartition progress : group.getPartitionsList()) {
                 partitions.row(
-                        progress.partition(),
-                        progress.startOffset(),
-                        progress.backlog(),
-                        progress.leased(),
-                        progress.delayed(),
-                        progress.deadLettered(),
-                        progress.lost());
+                        Text.partition(progress.getTopic(), progress.getPartition()),
+                        progress.getStartOffset(),
+                        progress.getBacklog(),
+                        progress.getLeased(),
+                        progress.getDelayed(),
+                        progress.getDeadLettered(),
+                        progress.getLost());
             }
             Table members = new Table("MEMBER", "LEASED", "TOPICS", "CLIENT", "HOST");
-            for (ShareGroupDescription.Member member : group.members()) {
+            for (ShareGroupMember member : group.getMembersList()) {
                 members.row(
-                        Text.printable(member.memberId()),
-                        member.leased(),
-                        String.join(",", member.topics()),
-                        Text.printable(member.clientId()),
-                        member.clientHost());
+                        Text.printable(member.getMemberId()),
+                        member.getLeased(),
+                        String.join(",", member.getTopicsList()),
+                        Text.printable(member.getClientId()),
+                        member.getClientHost());
             }
-            return Text.printable(group.name()) + ": "
-                    + Text.count(group.members().size(), "member", "members")
-                    + ", coordinator " + group.coordinator()
-                    + (group.paused() ? ", paused by its circuit breaker" : "") + "\n\n"
-                    + (group.memoryFull()
+            return Text.printable(group.getGroup()) + ": "
+                    + Text.count(group.getMembersCount(), "member", "members")
+                    + ", coordinator " + group.getCoordinator()
+                    + (group.getPaused() ? ", paused by its circuit breaker" : "") + "\n\n"
+                    + (group.getMemoryFull()
                             ? "Its memory is full, so messages may wait behind others. See millrace cluster status.\n\n"
                             : "")
-                    + (group.partitions().isEmpty() ? "" : partitions + "\n") + expressionFailures(group)
+                    + (group.getPartitionsList().isEmpty() ? "" : partitions + "\n") + expressionFailures(group)
                     + backlogs(group)
-                    + (group.members().isEmpty() ? "" : members + "\n")
-                    + settingsTable(group.settings());
+                    + (group.getMembersList().isEmpty() ? "" : members + "\n")
+                    + settingsTable(group.getSettingsMap());
         }
 
         private static String expressionFailures(ShareGroupDescription group) {
             Table table = new Table("EXPRESSION", "FAILURES", "EFFECT", "LAST-RECORD", "LAST-ERROR");
-            for (ShareGroupDescription.ExpressionFailures failures : group.expressionFailures()) {
+            for (ExpressionFailures failures : group.getExpressionFailuresList()) {
                 table.row(
-                        failures.setting(),
-                        failures.count(),
-                        failures.setting().equals("filter") ? "skipped" : "default used",
-                        failures.partition() + "@" + failures.offset(),
-                        Text.printable(failures.lastError()));
+                        failures.getSetting(),
+                        failures.getCount(),
+                        failures.getSetting().equals("filter") ? "skipped" : "default used",
+                        Text.partition(failures.getTopic(), failures.getPartition()) + "@" + failures.getOffset(),
+                        Text.printable(failures.getLastError()));
             }
-            return group.expressionFailures().isEmpty() ? "" : table + "\n";
+            return group.getExpressionFailuresList().isEmpty() ? "" : table + "\n";
         }
 
         private static String backlogs(ShareGroupDescription group) {
             Table levels = new Table("PRIORITY", "BACKLOG", "OLDEST");
-            for (ShareGroupDescription.LevelBacklog level : group.levels()) {
-                levels.row(level.level(), level.backlog(), ClusterStatus.age(level.oldestAge()));
+            for (PriorityBacklog level : group.getLevelsList()) {
+                levels.row(
+                        level.getLevel(),
+                        level.getBacklog(),
+                        ClusterStatus.age(Duration.ofMillis(level.getOldestAgeMillis())));
             }
             Table keys = new Table("FAIRNESS-KEY", "BACKLOG", "LEASED", "OLDEST");
-            for (ShareGroupDescription.KeyBacklog key : group.largestKeys()) {
+            for (FairnessKeyBacklog key : group.getLargestKeysList()) {
                 // The quotes show blank keys, and keep a producer's key apart from the default key.
-                String label = key.key().isEmpty() ? "(default)" : "'" + Text.printable(key.key()) + "'";
-                keys.row(label, key.backlog(), key.leased(), ClusterStatus.age(key.oldestAge()));
+                String label = key.getKey().isEmpty() ? "(default)" : "'" + Text.printable(key.getKey()) + "'";
+                keys.row(
+                        label,
+                        key.getBacklog(),
+                        key.getLeased(),
+                        ClusterStatus.age(Duration.ofMillis(key.getOldestAgeMillis())));
             }
             boolean classifies = Stream.of("priority", "fairness.key")
-                    .anyMatch(setting ->
-                            !group.settings().getOrDefault(setting, "").isEmpty());
+                    .anyMatch(
+                            setting -> !group.getSettingsOrDefault(setting, "").isEmpty());
             String unscanned =
-                    "Not scanned yet, so in no level or key: " + Text.count(group.unscanned(), "offset", "offsets");
-            return (group.levels().isEmpty() ? "" : levels + "\n")
-                    + (group.largestKeys().isEmpty() ? "" : keys + "\n")
-                    + (classifies && group.unscanned() > 0 ? unscanned + "\n\n" : "");
-        }
-
-        private static JsonObject toJson(ShareGroupDescription group) {
-            return JsonObject.of(group)
-                    .rename("name", "group")
-                    .order("coordinator", "settings")
-                    .with("levels", group.levels(), QueueCommands::withAgeMillis)
-                    .with("largestKeys", group.largestKeys(), QueueCommands::withAgeMillis);
+                    "Not scanned yet, so in no level or key: " + Text.count(group.getUnscanned(), "offset", "offsets");
+            return (group.getLevelsList().isEmpty() ? "" : levels + "\n")
+                    + (group.getLargestKeysList().isEmpty() ? "" : keys + "\n")
+                    + (classifies && group.getUnscanned() > 0 ? unscanned + "\n\n" : "");
         }
     }
 
@@ -263,13 +283,9 @@ public final class QueueCommands extends CommandGroup {
         }
     }
 
-    private static JsonObject withAgeMillis(Record backlog) {
-        return JsonObject.of(backlog).rename("oldestAge", "oldestAgeMillis");
-    }
-
     private static String settingsTable(Map<String, String> settings) {
         Table table = new Table("SETTING", "VALUE");
-        settings.forEach((name, value) -> table.row(name, Text.printable(value)));
+        new TreeMap<>(settings).forEach((name, value) -> table.row(name, Text.printable(value)));
         return table.toString();
     }
 }

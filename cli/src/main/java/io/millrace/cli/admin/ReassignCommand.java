@@ -6,12 +6,16 @@ import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.PartitionReassignment;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.ListReassignmentsRequest;
+import io.millrace.protocol.v1.PartitionDestination;
+import io.millrace.protocol.v1.ReassignPartitionsRequest;
+import io.millrace.protocol.v1.Reassignment;
+import io.millrace.protocol.v1.TopicReplication;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -82,7 +86,7 @@ final class ReassignCommand extends ClientCommand {
     @Override
     protected void run(MillraceClient client) {
         if (subject == null) {
-            console.print(table(client.admin().listReassignments()));
+            console.print(table(list(client)));
         } else if (replicationFactor != null) {
             changeReplicationFactor(client, subject, replicationFactor);
         } else {
@@ -91,8 +95,8 @@ final class ReassignCommand extends ClientCommand {
     }
 
     private void changeReplicationFactor(MillraceClient client, String topic, int replicas) {
-        ReassignmentPrinter.print(
-                console, client.admin().setReplicationFactor(topic, replicas, dryRun, replace), dryRun);
+        var change = TopicReplication.newBuilder().setTopic(topic).setReplicationFactor(replicas);
+        start(client, ReassignPartitionsRequest.newBuilder().setTopic(change));
         if (!dryRun
                 && !noWait
                 && awaitCompletion(client, partition -> partition.topic().equals(topic))) {
@@ -104,8 +108,11 @@ final class ReassignCommand extends ClientCommand {
     }
 
     private void reassign(MillraceClient client, TopicPartition moved) {
-        ReassignmentPrinter.print(
-                console, client.admin().reassignPartitions(Map.of(moved, to), dryRun, replace), dryRun);
+        var destination = PartitionDestination.newBuilder()
+                .setTopic(moved.topic())
+                .setPartition(moved.partition())
+                .addAllBrokers(to);
+        start(client, ReassignPartitionsRequest.newBuilder().addPartitions(destination));
         if (!dryRun && !noWait && awaitCompletion(client, moved::equals)) {
             if (!cancel) {
                 requireDone(() -> problemWith(
@@ -119,6 +126,17 @@ final class ReassignCommand extends ClientCommand {
             }
             console.print("reassignment of " + moved + (cancel ? " is cancelled\n" : " is complete\n"));
         }
+    }
+
+    private void start(MillraceClient client, ReassignPartitionsRequest.Builder request) {
+        request.setDryRun(dryRun).setReplace(replace);
+        ReassignmentPrinter.print(
+                console, client.call(AdminServiceGrpc.getReassignPartitionsMethod(), request.build()), dryRun);
+    }
+
+    private static List<Reassignment> list(MillraceClient client) {
+        return client.call(AdminServiceGrpc.getListReassignmentsMethod(), ListReassignmentsRequest.getDefaultInstance())
+                .getReassignmentsList();
     }
 
     /** Verifies the result, because another operator may have cancelled or replaced the reassignment. */
@@ -157,13 +175,13 @@ final class ReassignCommand extends ClientCommand {
     private boolean awaitCompletion(MillraceClient client, Predicate<TopicPartition> moved) {
         BlockedReasonFilter notice = new BlockedReasonFilter();
         while (true) {
-            Optional<PartitionReassignment> inProgress = client.admin().listReassignments().stream()
-                    .filter(reassignment -> moved.test(reassignment.partition()))
+            Optional<Reassignment> inProgress = list(client).stream()
+                    .filter(it -> moved.test(new TopicPartition(it.getTopic(), it.getPartition())))
                     .findFirst();
             if (inProgress.isEmpty()) {
                 return true;
             }
-            Optional<String> newReason = notice.update(inProgress.get().blockedReason());
+            Optional<String> newReason = notice.update(inProgress.get().getBlockedReason());
             newReason.ifPresent(
                     blockedReason -> console.err()
                             .println(
@@ -178,17 +196,17 @@ final class ReassignCommand extends ClientCommand {
         }
     }
 
-    static String table(List<PartitionReassignment> inProgress) {
+    static String table(List<Reassignment> inProgress) {
         if (inProgress.isEmpty()) {
             return "no reassignments in progress\n";
         }
         Table table = new Table("PARTITION", "FROM", "TO", "CAUSE", "BLOCKED BY");
         inProgress.forEach(entry -> table.row(
-                entry.partition(),
-                ReassignmentPrinter.ids(entry.replicas()),
-                ReassignmentPrinter.ids(entry.targetReplicas()),
-                entry.cause().name().toLowerCase(Locale.ROOT),
-                entry.blockedReason().isEmpty() ? "-" : entry.blockedReason()));
+                Text.partition(entry.getTopic(), entry.getPartition()),
+                ReassignmentPrinter.ids(entry.getReplicasList()),
+                ReassignmentPrinter.ids(entry.getTargetList()),
+                entry.getCause().name().toLowerCase(Locale.ROOT),
+                entry.getBlockedReason().isEmpty() ? "-" : entry.getBlockedReason()));
         return table.toString();
     }
 }

@@ -3,8 +3,9 @@ package io.millrace.cli.admin;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
-import io.millrace.client.admin.ReassignmentPlan;
-import io.millrace.client.admin.ReplicaRebalancePlan;
+import io.millrace.protocol.v1.Move;
+import io.millrace.protocol.v1.ReassignmentPlan;
+import io.millrace.protocol.v1.ReplicaLoad;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
@@ -19,44 +20,44 @@ final class ReassignmentPrinter {
     /** Prints the plan to stdout and its warnings to stderr. */
     static void print(Console console, ReassignmentPlan plan, boolean dryRun) {
         console.report(plan(plan, dryRun));
-        console.warn(plan.warnings());
+        console.warn(plan.getWarningsList());
     }
 
     static String plan(ReassignmentPlan plan, boolean dryRun) {
-        if (plan.reassignments().isEmpty()) {
+        if (plan.getMovesList().isEmpty()) {
             return "no partitions need to be moved\n";
         }
-        return plan(plan.reassignments(), plan.brokers(), dryRun);
+        return plan(plan.getMovesList(), plan.getBrokersList(), dryRun);
     }
 
-    static String plan(
-            List<ReassignmentPlan.Reassignment> reassignments,
-            List<ReplicaRebalancePlan.BrokerLoad> brokers,
-            boolean dryRun) {
+    static String plan(List<Move> reassignments, List<ReplicaLoad> brokers, boolean dryRun) {
         return reassignments(reassignments, dryRun) + "\n" + loadTable(brokers);
     }
 
-    private static String reassignments(List<ReassignmentPlan.Reassignment> reassignments, boolean dryRun) {
+    private static String reassignments(List<Move> reassignments, boolean dryRun) {
         Table table = new Table("PARTITION", "FROM", "TO", "REASON");
         reassignments.forEach(reassignment -> table.row(
-                reassignment.partition(), ids(reassignment.from()), ids(reassignment.to()), reassignment.reason()));
+                Text.partition(reassignment.getTopic(), reassignment.getPartition()),
+                ids(reassignment.getFromList()),
+                ids(reassignment.getToList()),
+                reassignment.getReason()));
         return Text.count(reassignments.size(), "partition", "partitions")
                 + (dryRun ? " would be moved\n" : " to be moved\n")
                 + table;
     }
 
-    static Table loadTable(List<ReplicaRebalancePlan.BrokerLoad> brokers) {
+    static Table loadTable(List<ReplicaLoad> brokers) {
         Table table = new Table("BROKER", "REPLICAS", "LEADERS", "WRITTEN/S", "SIZE", "LOAD");
-        for (ReplicaRebalancePlan.BrokerLoad load : brokers) {
-            ReplicaRebalancePlan.Load before = load.before();
-            ReplicaRebalancePlan.Load after = load.after();
+        for (ReplicaLoad load : brokers) {
+            ReplicaLoad.Totals before = load.getBefore();
+            ReplicaLoad.Totals after = load.getAfter();
             table.row(
-                    load.brokerId(),
-                    change(before.replicas(), after.replicas()),
-                    change(before.preferredLeaders(), after.preferredLeaders()),
-                    change(mebibytes(before.bytesInPerSecond()), mebibytes(after.bytesInPerSecond())),
-                    change(mebibytes(before.sizeBytes()), mebibytes(after.sizeBytes())),
-                    change(Text.percent(before.relativeLoad()), Text.percent(after.relativeLoad())));
+                    load.getBrokerId(),
+                    change(before.getReplicas(), after.getReplicas()),
+                    change(before.getPreferredLeaders(), after.getPreferredLeaders()),
+                    change(mebibytes(before.getBytesInPerSecond()), mebibytes(after.getBytesInPerSecond())),
+                    change(mebibytes(before.getSizeBytes()), mebibytes(after.getSizeBytes())),
+                    change(Text.percent(before.getRelativeLoad()), Text.percent(after.getRelativeLoad())));
         }
         return table;
     }

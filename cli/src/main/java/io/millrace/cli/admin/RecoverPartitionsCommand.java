@@ -6,14 +6,14 @@ import io.millrace.cli.support.Console;
 import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.Admin;
-import io.millrace.client.admin.BrokerListing;
-import io.millrace.client.admin.RecoveryPlan;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.RestoreOffer;
 import io.millrace.protocol.TopicName;
-import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.PartitionRecoveryPlan;
+import io.millrace.protocol.v1.RecoverPartitionsRequest;
+import io.millrace.protocol.v1.RecoveryAction;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -25,7 +25,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
-import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -74,7 +73,7 @@ final class RecoverPartitionsCommand extends ClientCommand {
             paramLabel = "N",
             description =
                     "Offsets to skip, so that new records do not reuse those of lost records. Default: ${DEFAULT-VALUE}.")
-    private long offsetGap = RecoveryPlan.Options.DEFAULT.offsetGap();
+    private long offsetGap = 1_000_000_000;
 
     @Option(names = "--confirm", paramLabel = "CODE", description = "Apply the plan that was printed with this code.")
     private @Nullable String confirmation;
@@ -105,25 +104,25 @@ final class RecoverPartitionsCommand extends ClientCommand {
 
     @Override
     protected void run(MillraceClient client) {
-        Admin admin = client.admin();
         if (restoredDirectory == null) {
-            recover(admin, plan(admin));
+            recover(client, plan(client));
         } else {
             acceptRestore(restoredDirectory);
-            List<RecoveryPlan> plan = awaitCompletePlan(admin);
+            List<PartitionRecoveryPlan> plan = awaitCompletePlan(client);
             confirmation = codeOf(plan);
-            if (!allowEmpty && count(plan, RecoveryPlan.Action.EMPTY) > 0) {
+            if (!allowEmpty && count(plan, RecoveryAction.RECOVERY_ACTION_EMPTY) > 0) {
                 print(plan, confirmation, "");
                 throw new CliException("the restore is accepted, but no partition was recovered, because some have no"
                         + " log in any data directory. If a volume is missing, restart its broker with it. Then run"
                         + " 'millrace cluster recover' without --accept-restore");
             }
-            recover(admin, plan);
+            recover(client, plan);
         }
     }
 
-    private List<RecoveryPlan> plan(Admin admin) {
-        return inBatches(withoutLeader(admin), "planned", batch -> admin.planRecovery(batch, options(true)));
+    private List<PartitionRecoveryPlan> plan(MillraceClient client) {
+        return inBatches(
+                client, request().setDryRun(true).setAllowEmpty(true).build(), withoutLeader(client), "planned");
     }
 
     private void acceptRestore(Path dataDir) {
@@ -141,23 +140,23 @@ final class RecoverPartitionsCommand extends ClientCommand {
     }
 
     /** Waits until every broker has rejoined and has described its logs, because each may have the most recent one. */
-    private List<RecoveryPlan> awaitCompletePlan(Admin admin) {
+    private List<PartitionRecoveryPlan> awaitCompletePlan(MillraceClient client) {
         String reported = "";
         while (true) {
             String obstacle;
             try {
-                List<Integer> missing = admin.listBrokers().stream()
-                        .filter(broker -> !broker.alive() || broker.declaredLost())
-                        .map(BrokerListing::id)
+                List<Integer> missing = BrokerCommands.list(client).stream()
+                        .filter(broker -> !broker.getBroker().getAlive() || broker.getDeclaredLost())
+                        .map(broker -> broker.getBroker().getId())
                         .toList();
-                List<RecoveryPlan> plan = missing.isEmpty() ? plan(admin) : List.of();
-                Optional<RecoveryPlan> blocked = plan.stream()
-                        .filter(it -> it.action() == RecoveryPlan.Action.BLOCKED)
+                List<PartitionRecoveryPlan> plan = missing.isEmpty() ? plan(client) : List.of();
+                Optional<PartitionRecoveryPlan> blocked = plan.stream()
+                        .filter(it -> it.getAction() == RecoveryAction.RECOVERY_ACTION_BLOCKED)
                         .findFirst();
                 if (missing.isEmpty() && blocked.isEmpty()) {
                     return plan;
                 }
-                obstacle = blocked.map(RecoveryPlan::reason)
+                obstacle = blocked.map(PartitionRecoveryPlan::getReason)
                         .orElse("the brokers " + missing
                                 + " have not rejoined. If they will not return, interrupt this command,"
                                 + " and repeat it without --accept-restore");
@@ -175,10 +174,16 @@ final class RecoverPartitionsCommand extends ClientCommand {
         }
     }
 
-    private void recover(Admin admin, List<RecoveryPlan> plan) {
-        List<RecoveryPlan> chosen =
-                plan.stream().filter(RecoveryPlan::isRecovered).toList();
-        long empty = count(plan, RecoveryPlan.Action.EMPTY);
+    private void recover(MillraceClient client, List<PartitionRecoveryPlan> plan) {
+        List<RecoverPartitionsRequest.Partition> chosen = plan.stream()
+                .filter(RecoverPartitionsCommand::isRecovered)
+                .map(it -> RecoverPartitionsRequest.Partition.newBuilder()
+                        .setTopic(it.getTopic())
+                        .setPartition(it.getPartition())
+                        .setMinEndOffset(it.getEndOffset())
+                        .build())
+                .toList();
+        long empty = count(plan, RecoveryAction.RECOVERY_ACTION_EMPTY);
         String code = codeOf(plan);
         if (confirmation == null || chosen.isEmpty()) {
             print(
@@ -197,10 +202,12 @@ final class RecoverPartitionsCommand extends ClientCommand {
                     Text.count(empty, "partition has", "partitions have") + " no usable log and would become"
                             + " empty; accept that with --allow-empty, or choose others with --partition");
         } else {
-            List<RecoveryPlan> results =
-                    inBatches(chosen, "recovered", batch -> admin.recoverPartitions(batch, options(allowEmpty)));
-            plan.stream().filter(it -> !it.isRecovered()).forEach(results::add);
-            long recovered = results.stream().filter(RecoveryPlan::isRecovered).count();
+            List<PartitionRecoveryPlan> results =
+                    inBatches(client, request().setAllowEmpty(allowEmpty).build(), chosen, "recovered");
+            plan.stream().filter(it -> !isRecovered(it)).forEach(results::add);
+            long recovered = results.stream()
+                    .filter(RecoverPartitionsCommand::isRecovered)
+                    .count();
             print(
                     results,
                     code,
@@ -211,114 +218,139 @@ final class RecoverPartitionsCommand extends ClientCommand {
     }
 
     /** The transaction coordinators come last, because their logs can prove commits in the other partitions. */
-    private List<TopicPartition> withoutLeader(Admin admin) {
+    private List<RecoverPartitionsRequest.Partition> withoutLeader(MillraceClient client) {
         Set<String> unmatched = new TreeSet<>(named);
-        List<TopicPartition> partitions = new ArrayList<>();
-        for (TopicDescription topic : admin.listTopics(true)) {
+        List<RecoverPartitionsRequest.Partition> partitions = new ArrayList<>();
+        for (TopicDescription topic : client.admin().listTopics(true)) {
             for (TopicDescription.PartitionDescription partition : topic.partitions()) {
                 List<String> names = List.of(topic.name(), topic.name() + ":" + partition.partition());
                 names.forEach(unmatched::remove);
                 if (named.isEmpty()
                         ? partition.leader().isEmpty()
                         : names.stream().anyMatch(named::contains)) {
-                    partitions.add(new TopicPartition(topic.name(), partition.partition()));
+                    partitions.add(RecoverPartitionsRequest.Partition.newBuilder()
+                            .setTopic(topic.name())
+                            .setPartition(partition.partition())
+                            .build());
                 }
             }
         }
         if (!unmatched.isEmpty()) {
             throw new CliException("there is no topic or partition " + unmatched + "; correct --partition");
         }
-        partitions.sort(Comparator.comparing(partition -> partition.topic().equals(TopicName.TRANSACTIONS)));
+        partitions.sort(Comparator.comparing(partition -> partition.getTopic().equals(TopicName.TRANSACTIONS)));
         return partitions;
     }
 
-    private RecoveryPlan.Options options(boolean mayBeEmpty) {
-        return new RecoveryPlan.Options(force, mayBeEmpty, offsetGap);
+    private RecoverPartitionsRequest.Builder request() {
+        return RecoverPartitionsRequest.newBuilder().setForce(force).setOffsetGap(offsetGap);
     }
 
-    /** @param verb describes the finished partitions in the progress lines */
-    private <T> List<RecoveryPlan> inBatches(
-            List<T> partitions, String verb, Function<List<T>, List<RecoveryPlan>> request) {
-        List<RecoveryPlan> results = new ArrayList<>();
+    /**
+     * Sends one request for each batch of partitions.
+     *
+     * @param options a request without partitions
+     * @param verb describes the finished partitions in the progress lines
+     */
+    private List<PartitionRecoveryPlan> inBatches(
+            MillraceClient client,
+            RecoverPartitionsRequest options,
+            List<RecoverPartitionsRequest.Partition> partitions,
+            String verb) {
+        List<PartitionRecoveryPlan> results = new ArrayList<>();
         for (int from = 0; from < partitions.size(); from += PARTITIONS_PER_REQUEST) {
             if (from > 0) {
                 console.err().println(verb + " " + from + " of " + partitions.size() + " partitions");
             }
-            results.addAll(request.apply(
-                    partitions.subList(from, Math.min(partitions.size(), from + PARTITIONS_PER_REQUEST))));
+            int to = Math.min(partitions.size(), from + PARTITIONS_PER_REQUEST);
+            var request = options.toBuilder()
+                    .addAllPartitions(partitions.subList(from, to))
+                    .build();
+            results.addAll(client.call(AdminServiceGrpc.getRecoverPartitionsMethod(), request)
+                    .getPartitionsList());
         }
         return results;
     }
 
+    private static boolean isRecovered(PartitionRecoveryPlan plan) {
+        return switch (plan.getAction()) {
+            case RECOVERY_ACTION_RECOVER, RECOVERY_ACTION_EMPTY, RECOVERY_ACTION_RESET -> true;
+            default -> false;
+        };
+    }
+
+    private static String actionOf(PartitionRecoveryPlan plan) {
+        return Text.withoutPrefix("RECOVERY_ACTION_", plan.getAction());
+    }
+
     /** Covers what may be lost, so that a code does not confirm the plan of a later failure. */
-    private static String codeOf(List<RecoveryPlan> plan) {
+    private static String codeOf(List<PartitionRecoveryPlan> plan) {
         String losses = plan.stream()
-                .filter(RecoveryPlan::isRecovered)
-                .map(it -> it.partition() + " " + it.action() + " " + it.sourceBroker() + " " + it.endOffset() + " "
-                        + it.nextOffset())
+                .filter(RecoverPartitionsCommand::isRecovered)
+                .map(it -> Text.partition(it.getTopic(), it.getPartition()) + " " + actionOf(it) + " "
+                        + it.getSourceBroker() + " " + it.getEndOffset() + " " + it.getNextOffset())
                 .collect(Collectors.joining("\n"));
         return UUID.nameUUIDFromBytes(losses.getBytes(StandardCharsets.UTF_8))
                 .toString()
                 .substring(0, 8);
     }
 
-    private static long count(List<RecoveryPlan> plan, RecoveryPlan.Action action) {
-        return plan.stream().filter(it -> it.action() == action).count();
+    private static long count(List<PartitionRecoveryPlan> plan, RecoveryAction action) {
+        return plan.stream().filter(it -> it.getAction() == action).count();
     }
 
-    private static void requireNoneBlocked(List<RecoveryPlan> plan) {
-        long blocked = count(plan, RecoveryPlan.Action.BLOCKED);
+    private static void requireNoneBlocked(List<PartitionRecoveryPlan> plan) {
+        long blocked = count(plan, RecoveryAction.RECOVERY_ACTION_BLOCKED);
         if (blocked > 0) {
             throw new CliException(Text.count(blocked, "partition is", "partitions are") + " blocked; see above");
         }
     }
 
-    private void print(List<RecoveryPlan> plan, String code, String summary) {
+    private void print(List<PartitionRecoveryPlan> plan, String code, String summary) {
         if (json) {
-            console.print(JsonObject.of("code", code)
-                    .with("partitions", plan, JsonObject::of)
-                    .line());
+            console.print(JsonObject.of("code", code).with("partitions", plan).line());
             return;
         }
         StringBuilder text = new StringBuilder();
-        for (RecoveryPlan it : plan) {
-            String name = it.partition().topic() + ":" + it.partition().partition();
-            text.append(String.format("%-8s %s %s%n", it.action(), name, describe(it)));
-            it.transactions()
+        for (PartitionRecoveryPlan it : plan) {
+            String name = it.getTopic() + ":" + it.getPartition();
+            text.append(String.format("%-8s %s %s%n", actionOf(it), name, describe(it)));
+            it.getTransactionsList()
                     .forEach(open -> text.append(String.format(
                             "%-8s %s offsets %s to %s: the transaction of producer %s %s%n",
-                            open.committed() ? "COMMIT" : "ABORT",
+                            open.getCommitted() ? "COMMIT" : "ABORT",
                             name,
-                            open.firstOffset(),
-                            open.lastOffset(),
-                            open.producerId(),
-                            open.committed()
+                            open.getFirstOffset(),
+                            open.getLastOffset(),
+                            open.getProducerId(),
+                            open.getCommitted()
                                     ? "was committed"
                                     : "has no proven commit, but may be committed in other partitions")));
         }
         console.print(text + summary);
     }
 
-    private static String describe(RecoveryPlan plan) {
-        String next =
-                "; continues at offset " + plan.nextOffset() + (plan.reason().isEmpty() ? "" : "; " + plan.reason());
-        return switch (plan.action()) {
-            case KEEP -> "is not changed: " + plan.reason();
-            case BLOCKED -> "must wait: " + plan.reason();
-            case RESET -> "forgets its transactional ids; their producers must be created again";
-            case EMPTY ->
+    private static String describe(PartitionRecoveryPlan plan) {
+        String next = "; continues at offset " + plan.getNextOffset()
+                + (plan.getReason().isEmpty() ? "" : "; " + plan.getReason());
+        return switch (plan.getAction()) {
+            case RECOVERY_ACTION_KEEP -> "is not changed: " + plan.getReason();
+            case RECOVERY_ACTION_BLOCKED -> "must wait: " + plan.getReason();
+            case RECOVERY_ACTION_RESET -> "forgets its transactional ids; their producers must be created again";
+            case RECOVERY_ACTION_EMPTY ->
                 "has no usable log: ALL records"
-                        + (plan.endOffset() > 0
-                                ? " after the uploaded ones, from offset " + plan.endOffset() + " on,"
+                        + (plan.getEndOffset() > 0
+                                ? " after the uploaded ones, from offset " + plan.getEndOffset() + " on,"
                                 : "")
                         + " are lost" + next;
-            case RECOVER ->
-                "from broker " + plan.sourceBroker() + ": any records from offset " + plan.endOffset()
+            case RECOVERY_ACTION_RECOVER ->
+                "from broker " + plan.getSourceBroker() + ": any records from offset " + plan.getEndOffset()
                         + " on are lost"
-                        + (plan.newestTimestampMillis() > 0
-                                ? " (newest kept: " + Instant.ofEpochMilli(plan.newestTimestampMillis()) + ")"
+                        + (plan.getNewestTimestampMillis() > 0
+                                ? " (newest kept: " + Instant.ofEpochMilli(plan.getNewestTimestampMillis()) + ")"
                                 : "")
                         + next;
+            case RECOVERY_ACTION_UNSPECIFIED, UNRECOGNIZED -> "needs a newer release of this command";
         };
     }
 }

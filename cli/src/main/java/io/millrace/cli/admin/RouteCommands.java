@@ -4,11 +4,16 @@ import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.RouteDescription;
+import io.millrace.protocol.v1.ListRoutesRequest;
+import io.millrace.protocol.v1.ListRoutesResponse;
+import io.millrace.protocol.v1.Route;
+import io.millrace.protocol.v1.RouteRequest;
+import io.millrace.protocol.v1.RouteServiceGrpc;
 import java.util.List;
 import java.util.Locale;
 import picocli.CommandLine;
@@ -96,15 +101,12 @@ public final class RouteCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            List<RouteDescription> routes = client.routes().list();
-            console.print(
-                    json
-                            ? JsonObject.of("routes", routes, RouteCommands::toJson)
-                                    .line()
-                            : table(routes));
-            console.warn(routes.stream()
-                    .filter(RouteDescription::accessDenied)
-                    .map(route -> "route " + route.name() + " is paused: " + Text.printable(route.error()))
+            ListRoutesResponse listed =
+                    client.call(RouteServiceGrpc.getListRoutesMethod(), ListRoutesRequest.getDefaultInstance());
+            console.print(json ? Json.line(listed) : table(listed.getRoutesList()));
+            console.warn(listed.getRoutesList().stream()
+                    .filter(Route::getAccessDenied)
+                    .map(route -> "route " + route.getName() + " is paused: " + Text.printable(route.getError()))
                     .toList());
         }
     }
@@ -120,18 +122,20 @@ public final class RouteCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            RouteDescription route = client.routes().describe(name);
-            console.print(json ? toJson(route).line() : text(route));
+            var request = RouteRequest.newBuilder().setName(name).build();
+            Route route = client.call(RouteServiceGrpc.getDescribeRouteMethod(), request);
+            console.print(json ? Json.line(route) : text(route));
         }
 
-        private static String text(RouteDescription route) {
+        private static String text(Route route) {
             Table partitions = new Table("PARTITION", "OFFSET", "LAG");
-            route.partitions().forEach(source -> partitions.row(source.partition(), source.offset(), source.lag()));
+            route.getPartitionsList()
+                    .forEach(source -> partitions.row(source.getPartition(), source.getOffset(), source.getLag()));
             return table(List.of(route))
-                    + "\nFilter failures: " + route.filterFailures()
-                    + "\nRejected by the target: " + route.rejectedRecords()
-                    + "\nDeleted before routing: " + route.expiredRecords()
-                    + (route.error().isEmpty() ? "" : "\nError: " + Text.printable(route.error()))
+                    + "\nFilter failures: " + route.getFilterFailures()
+                    + "\nRejected by the target: " + route.getRejectedRecords()
+                    + "\nDeleted before routing: " + route.getExpiredRecords()
+                    + (route.getError().isEmpty() ? "" : "\nError: " + Text.printable(route.getError()))
                     + "\n\n" + partitions;
         }
     }
@@ -179,22 +183,18 @@ public final class RouteCommands extends CommandGroup {
         }
     }
 
-    private static String table(List<RouteDescription> routes) {
+    private static String table(List<Route> routes) {
         Table table = new Table("ROUTE", "FROM", "TO", "STATE", "LAG", "ROUTED", "ERRORS", "OWNER", "WHEN");
         routes.forEach(route -> table.row(
-                route.name(),
-                route.sourceTopic(),
-                route.targetTopic(),
-                route.state(),
-                route.lag(),
-                route.routedRecords(),
-                route.filterFailures() + route.rejectedRecords() + route.expiredRecords(),
-                route.owner().isEmpty() ? "-" : Text.printable(route.owner()),
-                route.filter().isEmpty() ? "-" : Text.printable(route.filter())));
+                route.getName(),
+                route.getSourceTopic(),
+                route.getTargetTopic(),
+                route.getState(),
+                route.getLag(),
+                route.getRoutedRecords(),
+                route.getFilterFailures() + route.getRejectedRecords() + route.getExpiredRecords(),
+                route.getOwner().isEmpty() ? "-" : Text.printable(route.getOwner()),
+                route.getFilter().isEmpty() ? "-" : Text.printable(route.getFilter())));
         return table.toString();
-    }
-
-    private static JsonObject toJson(RouteDescription route) {
-        return JsonObject.of(route).order("error", "owner", "accessDenied");
     }
 }

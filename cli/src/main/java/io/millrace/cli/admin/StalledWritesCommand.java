@@ -2,10 +2,13 @@ package io.millrace.cli.admin;
 
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.StalledWriteListing;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.ListStalledWritesRequest;
+import io.millrace.protocol.v1.ListStalledWritesResponse;
+import io.millrace.protocol.v1.SkipStalledWriteRequest;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine;
@@ -35,30 +38,25 @@ final class StalledWritesCommand extends ClientCommand {
 
     @Override
     protected void run(MillraceClient client) {
-        StalledWriteListing listing = client.admin().listStalledWrites(topic);
-        console.print(json ? toJson(listing).line() : table(listing));
+        var request = ListStalledWritesRequest.newBuilder().setTopic(topic).build();
+        ListStalledWritesResponse listing = client.call(AdminServiceGrpc.getListStalledWritesMethod(), request);
+        console.print(json ? Json.line(listing) : table(listing));
     }
 
-    private static String table(StalledWriteListing listing) {
+    private static String table(ListStalledWritesResponse listing) {
         Table table = new Table("ID", "KIND", "OWNER", "RECORD", "TARGET", "SECONDS", "ERROR");
-        for (var it : listing.writes()) {
+        for (var it : listing.getWritesList()) {
             table.row(
-                    it.id(),
-                    it.kind(),
-                    it.owner(),
-                    it.source(),
-                    it.target(),
-                    it.failingFor().toSeconds(),
-                    it.error());
+                    it.getId(),
+                    it.getKind(),
+                    it.getOwner(),
+                    it.getSource(),
+                    it.getTarget(),
+                    it.getFailingMillis() / 1_000,
+                    it.getError());
         }
-        int missing = listing.unavailableCoordinators();
+        int missing = listing.getUnavailableCoordinators();
         return table + (missing == 0 ? "" : "the list is incomplete: " + missing + " coordinators did not respond\n");
-    }
-
-    private static JsonObject toJson(StalledWriteListing listing) {
-        return JsonObject.of(listing).with("writes", listing.writes(), write -> JsonObject.of(write)
-                .rename("failingFor", "failingMillis")
-                .order("target", "error"));
     }
 
     @Command(
@@ -77,7 +75,8 @@ final class StalledWritesCommand extends ClientCommand {
         @Override
         protected void run(MillraceClient client) {
             for (String id : ids) {
-                client.admin().skipStalledWrite(id);
+                var request = SkipStalledWriteRequest.newBuilder().setId(id).build();
+                client.call(AdminServiceGrpc.getSkipStalledWriteMethod(), request);
                 console.print("skipped " + id + "\n");
             }
         }

@@ -4,28 +4,40 @@ import io.millrace.cli.records.TrimCommand;
 import io.millrace.cli.security.PrincipalConverter;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
-import io.millrace.client.admin.NewTopic;
-import io.millrace.client.admin.TopicChange;
-import io.millrace.client.admin.TopicDescription;
-import io.millrace.client.admin.TopicDescription.PartitionDescription;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.ByteSize;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.AlterTopicRequest;
+import io.millrace.protocol.v1.AlterTopicResponse;
+import io.millrace.protocol.v1.CreateTopicRequest;
+import io.millrace.protocol.v1.CreateTopicResponse;
+import io.millrace.protocol.v1.DescribeTopicRequest;
+import io.millrace.protocol.v1.DescribeTopicResponse;
+import io.millrace.protocol.v1.ListTopicsRequest;
+import io.millrace.protocol.v1.ListTopicsResponse;
+import io.millrace.protocol.v1.Partition;
+import io.millrace.protocol.v1.PartitionReplicas;
+import io.millrace.protocol.v1.PartitionState;
+import io.millrace.protocol.v1.RemoteLogState;
+import io.millrace.protocol.v1.Topic;
+import io.millrace.protocol.v1.TransferLeaderRequest;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
-import java.util.Optional;
-import java.util.OptionalLong;
+import java.util.Objects;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -50,7 +62,7 @@ public final class TopicCommands implements Runnable {
     private static final int USE_DEFAULT = -1;
 
     /** Most topics have all their leaders within this time. After it, the command starts reporting progress. */
-    private static final Duration LEADER_WAIT = Duration.ofSeconds(2);
+    private static final int LEADER_WAIT_MILLIS = 2_000;
 
     /** A test checks the names against those that the controller accepts. */
     private static final String SETTINGS_HELP =
@@ -209,33 +221,50 @@ public final class TopicCommands implements Runnable {
         }
 
         private void create(MillraceClient client, String topic) {
-            List<List<Integer>> assignment =
-                    List.copyOf(parseAssignment(this, assign).values());
-            int replicaCount = replicationFactor == null ? Admin.REPLICATION_FACTOR_DEFAULT : replicationFactor;
-            int count = partitions != null ? partitions : assignment.isEmpty() ? USE_DEFAULT : assignment.size();
-            NewTopic newTopic =
-                    new NewTopic(topic, count, replicaCount, assignment, settings, Optional.ofNullable(owner));
+            List<PartitionReplicas> assignment = toReplicas(parseAssignment(this, assign));
+            var request = CreateTopicRequest.newBuilder()
+                    .setName(topic)
+                    .setPartitions(
+                            partitions != null ? partitions : assignment.isEmpty() ? USE_DEFAULT : assignment.size())
+                    .setReplicationFactor(
+                            replicationFactor == null ? Admin.REPLICATION_FACTOR_DEFAULT : replicationFactor)
+                    .addAllAssignment(assignment)
+                    .putAllSettings(settings)
+                    .setOwner(Objects.toString(owner, ""))
+                    .setLeaderWaitMillis(LEADER_WAIT_MILLIS)
+                    .build();
             try {
-                TopicDescription created =
-                        awaitLeaders(this, client, client.admin().createTopic(newTopic, LEADER_WAIT));
+                Topic created = awaitLeaders(
+                        this,
+                        client,
+                        client.call(AdminServiceGrpc.getCreateTopicMethod(), request)
+                                .getTopic());
                 console.report(
                         json
-                                ? toJson(created).line()
+                                ? toJson(created)
                                 : "created " + topic + ": "
-                                        + Text.count(created.partitions().size(), "partition", "partitions")
-                                        + ", replication factor "
-                                        + created.replicationFactor() + "\n");
-                console.warn(created.warnings());
+                                        + Text.count(created.getPartitionsCount(), "partition", "partitions")
+                                        + ", replication factor " + created.getReplicationFactor() + "\n");
+                console.warn(created.getWarningsList());
             } catch (MillraceException e) {
                 if (!ifNotExists || e.errorCode() != ErrorCode.TOPIC_ALREADY_EXISTS) {
                     throw e;
                 }
                 console.err().println("millrace: " + topic + " already exists");
                 if (json) {
-                    TopicDescription existing = client.admin().createTopicIfAbsent(newTopic);
-                    console.report(toJson(existing).line());
+                    // A broker that lags may not have the topic yet.
+                    var lookup = DescribeTopicRequest.newBuilder()
+                            .setName(topic)
+                            .setLinearizable(true)
+                            .build();
+                    console.report(toJson(client.call(AdminServiceGrpc.getDescribeTopicMethod(), lookup)
+                            .getTopic()));
                 }
             }
+        }
+
+        private static String toJson(Topic topic) {
+            return Json.line(CreateTopicResponse.newBuilder().setTopic(topic).build());
         }
     }
 
@@ -265,28 +294,31 @@ public final class TopicCommands implements Runnable {
 
         @Override
         protected void run(MillraceClient client) {
-            List<TopicDescription> topics = client.admin().listTopics(internal);
+            ListTopicsResponse listed = list(client, internal);
+            List<Topic> topics = listed.getTopicsList().stream()
+                    .sorted(Comparator.comparing(Topic::getName))
+                    .toList();
             if (json) {
-                console.print(
-                        JsonObject.of("topics", topics, TopicCommands::toJson).line());
+                console.print(Json.line(listed));
             } else if (console.outIsTerminal()) {
-                printTable(client.admin(), topics);
+                printTable(client, topics);
             } else {
-                console.print(topics.stream().map(topic -> topic.name() + "\n").collect(Collectors.joining()));
+                console.print(
+                        topics.stream().map(topic -> topic.getName() + "\n").collect(Collectors.joining()));
             }
         }
 
-        private void printTable(Admin admin, List<TopicDescription> topics) {
+        private void printTable(MillraceClient client, List<Topic> topics) {
             Table table = new Table("TOPIC", "PARTITIONS", "REPLICAS", "SIZE");
             long startNanos = System.nanoTime();
             boolean timedOut = false;
-            for (TopicDescription topic : topics) {
+            for (Topic topic : topics) {
                 timedOut = System.nanoTime() - startNanos > SIZES_TIMEOUT.toNanos();
                 table.row(
-                        topic.name(),
-                        topic.partitions().size(),
+                        topic.getName(),
+                        topic.getPartitionsCount(),
                         Describe.replicationFactor(topic),
-                        timedOut ? UNKNOWN : size(admin, topic.name()));
+                        timedOut ? UNKNOWN : size(client, topic.getName()));
             }
             console.print(table.toString());
             if (timedOut) {
@@ -296,20 +328,17 @@ public final class TopicCommands implements Runnable {
         }
 
         /** Adds up the sizes that the leaders report. A passive partition reports its size without waking. */
-        private static String size(Admin admin, String topic) {
+        private static String size(MillraceClient client, String topic) {
             try {
-                List<PartitionDescription> partitions =
-                        admin.describeTopic(topic).partitions();
-                if (partitions.stream()
-                        .anyMatch(partition -> partition.sizeBytes().isEmpty())) {
+                List<PartitionState> partitions = describe(client, topic).getPartitionsList();
+                if (!partitions.stream().allMatch(PartitionState::hasSizeBytes)) {
                     return UNKNOWN;
                 }
                 long localBytes = partitions.stream()
-                        .mapToLong(partition -> partition.sizeBytes().orElseThrow())
+                        .mapToLong(PartitionState::getSizeBytes)
                         .sum();
                 long remoteBytes = partitions.stream()
-                        .flatMap(partition -> partition.remote().stream())
-                        .mapToLong(TopicDescription.RemoteLogDescription::sizeBytes)
+                        .mapToLong(partition -> partition.getRemote().getSizeBytes())
                         .sum();
                 return ByteSize.format(localBytes)
                         + (remoteBytes > 0 ? " (" + ByteSize.format(remoteBytes) + " tiered)" : "");
@@ -338,36 +367,37 @@ public final class TopicCommands implements Runnable {
 
         @Override
         protected void run(MillraceClient client) {
-            TopicDescription found = client.admin().describeTopic(topic);
-            console.print(json ? toJson(found).line() : table(found));
+            DescribeTopicResponse found = describe(client, topic);
+            console.print(json ? Json.line(found) : table(found));
             console.warn(warnings(found));
         }
 
-        private static String table(TopicDescription topic) {
+        private static String table(DescribeTopicResponse described) {
+            Topic topic = described.getTopic();
             Table table =
                     new Table("PARTITION", "LEADER", "TERM", "REPLICAS", "IN SYNC", "EARLIEST", "LATEST", "BYTES");
-            for (PartitionDescription partition : topic.partitions()) {
+            for (PartitionState state : described.getPartitionsList()) {
+                Partition partition = topic.getPartitions(state.getPartition());
                 table.row(
-                        partition.partition(),
-                        partition.leader().isPresent() ? partition.leader().getAsInt() : UNKNOWN,
-                        partition.leaderTerm(),
-                        ids(partition.replicas()),
-                        ids(partition.inSyncReplicas()),
-                        orPlaceholder(partition.logStartOffset()),
-                        orPlaceholder(partition.highWatermark()),
-                        orPlaceholder(partition.sizeBytes()));
+                        partition.getPartition(),
+                        partition.hasLeader() ? partition.getLeader() : UNKNOWN,
+                        partition.getLeaderTerm(),
+                        ids(partition.getReplicasList()),
+                        ids(state.getInSyncReplicasList()),
+                        state.hasLogStartOffset() ? state.getLogStartOffset() : UNKNOWN,
+                        state.hasHighWatermark() ? state.getHighWatermark() : UNKNOWN,
+                        state.hasSizeBytes() ? state.getSizeBytes() : UNKNOWN);
             }
-            String settings = formatSettings(topic.configs());
-            return topic.name() + " (id " + topic.id() + ", uuid " + topic.uuid() + "), replication factor "
+            String settings = formatSettings(topic);
+            String url = described.getRemoteUrl();
+            return topic.getName() + " (id " + topic.getId() + ", uuid " + topic.getUuid() + "), replication factor "
                     + replicationFactor(topic) + formatOwner(topic) + "\n"
                     + (settings.isEmpty() ? "" : settings + "\n")
                     + table
-                    + topic.remoteUrl()
-                            .map(url -> "\nTiered to " + url + "\n" + remoteTable(topic))
-                            .orElse("");
+                    + (url.isEmpty() ? "" : "\nTiered to " + url + "\n" + remoteTable(described.getPartitionsList()));
         }
 
-        private static Table remoteTable(TopicDescription topic) {
+        private static Table remoteTable(List<PartitionState> partitions) {
             Table table = new Table(
                     "PARTITION",
                     "LOCAL FROM",
@@ -377,34 +407,31 @@ public final class TopicCommands implements Runnable {
                     "PENDING BYTES",
                     "UPLOAD LAG",
                     "NOT COPIED");
-            for (PartitionDescription partition : topic.partitions()) {
-                partition
-                        .remote()
-                        .ifPresent(remote -> table.row(
-                                partition.partition(),
-                                remote.localStartOffset(),
-                                remote.uploadedEndOffset(),
-                                orPlaceholder(partition.sizeBytes()),
-                                remote.sizeBytes(),
-                                remote.pendingBytes(),
-                                remote.uploadLagMillis() / 1_000 + " s",
-                                remote.uncopiedOffsets()));
+            for (PartitionState partition : partitions) {
+                if (partition.hasRemote()) {
+                    RemoteLogState remote = partition.getRemote();
+                    table.row(
+                            partition.getPartition(),
+                            remote.getLocalStartOffset(),
+                            remote.getUploadedEndOffset(),
+                            partition.hasSizeBytes() ? partition.getSizeBytes() : UNKNOWN,
+                            remote.getSizeBytes(),
+                            remote.getPendingBytes(),
+                            remote.getUploadLagMillis() / 1_000 + " s",
+                            remote.getUncopiedOffsets());
+                }
             }
             return table;
         }
 
         /** Returns {@code 3}, or {@code 2 to 3} if the partitions differ. */
-        private static String replicationFactor(TopicDescription topic) {
-            int min = topic.replicationFactor();
-            int max = topic.partitions().stream()
-                    .mapToInt(partition -> partition.replicas().size())
+        private static String replicationFactor(Topic topic) {
+            int min = topic.getReplicationFactor();
+            int max = topic.getPartitionsList().stream()
+                    .mapToInt(Partition::getReplicasCount)
                     .max()
                     .orElse(min);
             return max > min ? min + " to " + max : Integer.toString(min);
-        }
-
-        private static String orPlaceholder(OptionalLong value) {
-            return value.isPresent() ? Long.toString(value.getAsLong()) : UNKNOWN;
         }
 
         private static String ids(List<Integer> ids) {
@@ -477,21 +504,28 @@ public final class TopicCommands implements Runnable {
         protected void run(MillraceClient client) {
             NavigableMap<Integer, List<Integer>> assignment = parseAssignment(this, assign);
             int assignedCount = assignment.isEmpty() ? 0 : assignment.lastKey() + 1;
-            TopicChange change = new TopicChange(
-                    topic,
-                    settings,
-                    reset,
-                    partitions == null ? assignedCount : partitions,
-                    List.copyOf(assignment.values()),
-                    Optional.ofNullable(owner));
-            TopicDescription altered = awaitLeaders(this, client, client.admin().alterTopic(change, LEADER_WAIT));
+            var request = AlterTopicRequest.newBuilder()
+                    .setName(topic)
+                    .putAllSettings(settings)
+                    .addAllResetSettings(reset)
+                    .setPartitions(partitions == null ? assignedCount : partitions)
+                    .addAllAssignment(toReplicas(assignment))
+                    .setOwner(Objects.toString(owner, ""))
+                    .setLeaderWaitMillis(LEADER_WAIT_MILLIS)
+                    .build();
+            Topic altered = awaitLeaders(
+                    this,
+                    client,
+                    client.call(AdminServiceGrpc.getAlterTopicMethod(), request).getTopic());
             console.print(
                     json
-                            ? toJson(altered).line()
+                            ? Json.line(AlterTopicResponse.newBuilder()
+                                    .setTopic(altered)
+                                    .build())
                             : "altered " + topic + ": "
-                                    + Text.count(altered.partitions().size(), "partition", "partitions") + ", "
-                                    + formatSettings(altered.configs()) + formatOwner(altered) + "\n");
-            console.warn(altered.warnings());
+                                    + Text.count(altered.getPartitionsCount(), "partition", "partitions") + ", "
+                                    + formatSettings(altered) + formatOwner(altered) + "\n");
+            console.warn(altered.getWarningsList());
         }
     }
 
@@ -524,7 +558,12 @@ public final class TopicCommands implements Runnable {
 
         @Override
         protected void run(MillraceClient client) {
-            client.admin().transferLeader(topic, partition, broker);
+            var request = TransferLeaderRequest.newBuilder()
+                    .setTopic(topic)
+                    .setPartition(partition)
+                    .setBrokerId(broker)
+                    .build();
+            client.call(AdminServiceGrpc.getTransferLeaderMethod(), request);
             console.print(topic + "-" + partition + " is led by broker " + broker + "\n");
         }
     }
@@ -556,13 +595,13 @@ public final class TopicCommands implements Runnable {
      * Waits until all partitions have a leader or the elections stall, and reports progress. A stall does not undo the
      * change to the topic.
      */
-    static TopicDescription awaitLeaders(ClientCommand command, MillraceClient client, TopicDescription topic) {
+    static Topic awaitLeaders(ClientCommand command, MillraceClient client, Topic topic) {
         LeaderProgress progress = new LeaderProgress(command.timeout().toNanos(), System.nanoTime());
-        TopicDescription current = topic;
+        Topic current = topic;
         while (true) {
-            int all = current.partitions().size();
-            int withLeader = (int) current.partitions().stream()
-                    .filter(partition -> partition.leader().isPresent())
+            int all = current.getPartitionsCount();
+            int withLeader = (int) current.getPartitionsList().stream()
+                    .filter(Partition::hasLeader)
                     .count();
             progress.update(withLeader, all, System.nanoTime())
                     .ifPresent(line -> command.console.err().println("millrace: " + line));
@@ -577,8 +616,8 @@ public final class TopicCommands implements Runnable {
                 return current;
             }
             ClientCommand.pause("interrupted; the topic exists, and its leader elections continue in the background");
-            current = client.admin().listTopics(false).stream()
-                    .filter(candidate -> candidate.id() == topic.id())
+            current = list(client, false).getTopicsList().stream()
+                    .filter(candidate -> candidate.getId() == topic.getId())
                     .findFirst()
                     .orElse(current);
         }
@@ -593,33 +632,44 @@ public final class TopicCommands implements Runnable {
         }
     }
 
-    private static List<String> warnings(TopicDescription topic) {
-        List<String> warnings = new ArrayList<>(topic.warnings());
-        HotPartition.find(topic.partitions()).ifPresent(hot -> warnings.add(hot.warning()));
-        topic.partitions().stream()
-                .flatMap(partition -> partition.remote().flatMap(remote -> remote.problem()).stream())
+    private static List<PartitionReplicas> toReplicas(NavigableMap<Integer, List<Integer>> assignment) {
+        return assignment.values().stream()
+                .map(brokers ->
+                        PartitionReplicas.newBuilder().addAllBrokers(brokers).build())
+                .toList();
+    }
+
+    private static ListTopicsResponse list(MillraceClient client, boolean includeInternal) {
+        var request = ListTopicsRequest.newBuilder()
+                .setIncludeInternal(includeInternal)
+                .build();
+        return client.call(AdminServiceGrpc.getListTopicsMethod(), request);
+    }
+
+    private static DescribeTopicResponse describe(MillraceClient client, String topic) {
+        var request = DescribeTopicRequest.newBuilder().setName(topic).build();
+        return client.call(AdminServiceGrpc.getDescribeTopicMethod(), request);
+    }
+
+    private static List<String> warnings(DescribeTopicResponse described) {
+        List<String> warnings = new ArrayList<>(described.getTopic().getWarningsList());
+        HotPartition.find(described.getPartitionsList()).ifPresent(hot -> warnings.add(hot.warning()));
+        described.getPartitionsList().stream()
+                .map(partition -> partition.getRemote().getProblem())
+                .filter(problem -> !problem.isEmpty())
                 .findFirst()
                 .ifPresent(problem -> warnings.add("the remote log cannot be updated: " + problem));
         return warnings;
     }
 
-    private static String formatSettings(Map<String, String> settings) {
-        return settings.entrySet().stream()
-                .map(setting -> setting.getKey() + "=" + setting.getValue())
-                .collect(Collectors.joining(", "));
+    private static String formatSettings(Topic topic) {
+        return new TreeMap<>(topic.getSettingsMap())
+                .entrySet().stream()
+                        .map(setting -> setting.getKey() + "=" + setting.getValue())
+                        .collect(Collectors.joining(", "));
     }
 
-    private static String formatOwner(TopicDescription topic) {
-        return topic.owner().map(owner -> ", owner " + owner).orElse("");
-    }
-
-    private static JsonObject toJson(TopicDescription topic) {
-        JsonObject json = JsonObject.of(topic)
-                .rename("configs", "settings")
-                .with("partitions", topic.partitions(), partition -> JsonObject.of(partition)
-                        .order("leaderTerm", "replicas", "inSyncReplicas"))
-                .without("warnings");
-        HotPartition.find(topic.partitions()).ifPresent(hot -> json.with("hotPartition", hot.partition()));
-        return json.with("warnings", warnings(topic));
+    private static String formatOwner(Topic topic) {
+        return topic.getOwner().isEmpty() ? "" : ", owner " + Principal.ofOwner(topic.getOwner());
     }
 }

@@ -6,9 +6,12 @@ import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
-import io.millrace.client.admin.RestoredTopic;
 import io.millrace.client.admin.TopicDescription;
-import io.millrace.client.admin.TopicRestore;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.RestoreTopicRequest;
+import io.millrace.protocol.v1.RestoreTopicResponse;
+import io.millrace.protocol.v1.RestoredOffsets;
+import io.millrace.protocol.v1.Topic;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -64,26 +67,32 @@ final class TopicRestoreCommand extends ClientCommand {
 
     @Override
     protected void run(MillraceClient client) {
-        RestoredTopic restored =
-                client.admin().restoreTopic(new TopicRestore(from, topic, name, replicationFactor, settings));
-        TopicDescription created = TopicCommands.awaitLeaders(this, client, restored.topic());
+        var request = RestoreTopicRequest.newBuilder()
+                .setSourceUrl(from)
+                .setSourceTopic(topic)
+                .setName(name)
+                .setReplicationFactor(replicationFactor)
+                .putAllSettings(settings)
+                .build();
+        RestoreTopicResponse restored = client.call(AdminServiceGrpc.getRestoreTopicMethod(), request);
+        Topic created = TopicCommands.awaitLeaders(this, client, restored.getTopic());
         if (noWait) {
             console.warn(List.of("the source can delete records until they are copied; see 'millrace topic describe'"));
         } else {
-            awaitCopy(client, created.name(), restored);
+            awaitCopy(client, created.getName(), restored);
         }
         Table table = new Table("PARTITION", "EARLIEST", "LATEST");
-        for (int number = 0; number < restored.partitions().size(); number++) {
-            RestoredTopic.Offsets offsets = restored.partitions().get(number);
-            table.row(number, offsets.startOffset(), offsets.endOffset());
+        for (int number = 0; number < restored.getPartitionsCount(); number++) {
+            RestoredOffsets offsets = restored.getPartitions(number);
+            table.row(number, offsets.getStartOffset(), offsets.getEndOffset());
         }
-        console.print("restored " + created.name() + " from " + restored.sourceUrl() + "\n" + table);
-        console.warn(restored.warnings());
-        console.warn(created.warnings());
+        console.print("restored " + created.getName() + " from " + restored.getSourceUrl() + "\n" + table);
+        console.warn(restored.getWarningsList());
+        console.warn(created.getWarningsList());
     }
 
     /** Fails if the copy makes no progress for the timeout. */
-    private void awaitCopy(MillraceClient client, String created, RestoredTopic restored) {
+    private void awaitCopy(MillraceClient client, String created, RestoreTopicResponse restored) {
         long least = Long.MAX_VALUE;
         long progressNanos = System.nanoTime();
         long reportedNanos = progressNanos;
@@ -95,14 +104,14 @@ final class TopicRestoreCommand extends ClientCommand {
                     client.admin().describeTopic(created).partitions()) {
                 var remote = partition.remote().orElse(null);
                 int number = partition.partition();
-                long all = number < restored.partitions().size()
-                        ? restored.partitions().get(number).endOffset()
+                long all = number < restored.getPartitionsCount()
+                        ? restored.getPartitions(number).getEndOffset()
                         : 0;
                 // A leader reports no uploaded offsets until it has attached the source.
                 left += remote == null || remote.uploadedEndOffset() < all ? all : remote.uncopiedOffsets();
                 problem = remote == null ? problem : remote.problem().orElse(problem);
                 long start = partition.logStartOffset().orElse(0);
-                if (all > 0 && start > restored.partitions().get(number).startOffset()) {
+                if (all > 0 && start > restored.getPartitions(number).getStartOffset()) {
                     warnings.add("partition " + number + " now starts at offset " + start
                             + ", because the retention of this topic or of its source has deleted earlier records");
                 }

@@ -3,12 +3,16 @@ package io.millrace.cli.admin;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.TransactionDescription;
-import java.time.Duration;
+import io.millrace.protocol.v1.DescribeTransactionRequest;
+import io.millrace.protocol.v1.ForceAbortTransactionRequest;
+import io.millrace.protocol.v1.ListTransactionsRequest;
+import io.millrace.protocol.v1.ListTransactionsResponse;
+import io.millrace.protocol.v1.TransactionDescription;
+import io.millrace.protocol.v1.TransactionServiceGrpc;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
@@ -48,16 +52,20 @@ public final class TransactionCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            List<TransactionDescription> found = client.admin().listTransactions().stream()
-                    .filter(transaction -> !open || transaction.state().isOpen())
+            List<TransactionDescription> found = client
+                    .call(
+                            TransactionServiceGrpc.getListTransactionsMethod(),
+                            ListTransactionsRequest.getDefaultInstance())
+                    .getTransactionsList()
+                    .stream()
+                    .filter(transaction -> !open || isOpen(transaction))
                     .toList();
-            console.print(json ? summaries(found).line() : table(found));
-        }
-
-        private static JsonObject summaries(List<TransactionDescription> transactions) {
-            return JsonObject.of("transactions", transactions, transaction -> toJson(transaction)
-                    .without("partitions")
-                    .without("groups"));
+            console.print(
+                    json
+                            ? Json.line(ListTransactionsResponse.newBuilder()
+                                    .addAllTransactions(found)
+                                    .build())
+                            : table(found));
         }
     }
 
@@ -79,21 +87,25 @@ public final class TransactionCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            TransactionDescription found = client.admin().describeTransaction(id);
+            var request = DescribeTransactionRequest.newBuilder()
+                    .setTransactionalId(id)
+                    .build();
+            TransactionDescription found = client.call(TransactionServiceGrpc.getDescribeTransactionMethod(), request);
+            List<String> partitions = found.getPartitionsList().stream()
+                    .map(it -> Text.partition(it.getTopic(), it.getPartition()))
+                    .toList();
             console.print(
                     json
-                            ? toJson(found).line()
+                            ? Json.line(found)
                             : table(List.of(found))
-                                    + line("Partitions", found.partitions())
-                                    + line("Groups", found.groups()));
+                                    + line("Partitions", partitions)
+                                    + line("Groups", found.getGroupsList()));
         }
 
-        private static String line(String label, List<?> items) {
+        private static String line(String label, List<String> items) {
             return items.isEmpty()
                     ? ""
-                    : items.stream()
-                            .map(item -> Text.printable(item.toString()))
-                            .collect(Collectors.joining(", ", label + ": ", "\n"));
+                    : items.stream().map(Text::printable).collect(Collectors.joining(", ", label + ": ", "\n"));
         }
     }
 
@@ -117,7 +129,10 @@ public final class TransactionCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            client.admin().abortTransaction(id);
+            var request = ForceAbortTransactionRequest.newBuilder()
+                    .setTransactionalId(id)
+                    .build();
+            client.call(TransactionServiceGrpc.getForceAbortTransactionMethod(), request);
             console.print("Aborted the transaction of " + Text.printable(id) + "\n");
         }
     }
@@ -125,24 +140,24 @@ public final class TransactionCommands extends CommandGroup {
     private static String table(List<TransactionDescription> transactions) {
         Table table = new Table("TRANSACTIONAL-ID", "STATE", "OPEN-FOR", "TIMEOUT", "PRODUCER", "EPOCH", "COORDINATOR");
         transactions.forEach(transaction -> table.row(
-                Text.printable(transaction.transactionalId()),
-                transaction.state(),
-                transaction.state().isOpen() ? seconds(transaction.openFor()) : "-",
-                seconds(transaction.timeout()),
-                transaction.producerId(),
-                transaction.producerEpoch(),
-                transaction.coordinator()));
+                Text.printable(transaction.getTransactionalId()),
+                Text.withoutPrefix("TRANSACTION_STATE_", transaction.getState()),
+                isOpen(transaction) ? seconds(transaction.getOpenMillis()) : "-",
+                seconds(Integer.toUnsignedLong(transaction.getTimeoutMillis())),
+                transaction.getProducerId(),
+                transaction.getProducerEpoch(),
+                transaction.getCoordinator()));
         return table.toString();
     }
 
-    private static String seconds(Duration duration) {
-        return String.format(Locale.ROOT, "%.1fs", duration.toMillis() / 1000.0);
+    private static String seconds(long millis) {
+        return String.format(Locale.ROOT, "%.1fs", millis / 1000.0);
     }
 
-    private static JsonObject toJson(TransactionDescription transaction) {
-        return JsonObject.of(transaction)
-                .rename("timeout", "timeoutMillis")
-                .rename("openFor", "openMillis")
-                .order("openMillis", "coordinator");
+    private static boolean isOpen(TransactionDescription transaction) {
+        return switch (transaction.getState()) {
+            case TRANSACTION_STATE_ONGOING, TRANSACTION_STATE_PREPARE_COMMIT, TRANSACTION_STATE_PREPARE_ABORT -> true;
+            default -> false;
+        };
     }
 }

@@ -1,15 +1,20 @@
 package io.millrace.cli.admin;
 
+import io.grpc.MethodDescriptor;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ExitStatus;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.QuorumDescription;
-import io.millrace.client.admin.QuorumDescription.Member;
-import io.millrace.client.admin.QuorumDescription.Role;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.ChangeVoterRequest;
+import io.millrace.protocol.v1.ChangeVoterResponse;
+import io.millrace.protocol.v1.ListVotersRequest;
+import io.millrace.protocol.v1.ListVotersResponse;
+import io.millrace.protocol.v1.QuorumMember;
+import io.millrace.protocol.v1.QuorumMember.Role;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
@@ -46,6 +51,10 @@ final class VoterCommands implements Callable<Integer> {
         return ExitStatus.USAGE;
     }
 
+    static ListVotersResponse list(MillraceClient client) {
+        return client.call(AdminServiceGrpc.getListVotersMethod(), ListVotersRequest.getDefaultInstance());
+    }
+
     @Command(
             name = "list",
             mixinStandardHelpOptions = true,
@@ -60,30 +69,26 @@ final class VoterCommands implements Callable<Integer> {
 
         @Override
         protected void run(MillraceClient client) {
-            QuorumDescription quorum = client.admin().listVoters();
-            console.print(json ? toJson(quorum).line() : table(quorum));
+            ListVotersResponse quorum = list(client);
+            console.print(json ? Json.line(quorum) : table(quorum));
         }
 
-        private static String table(QuorumDescription quorum) {
+        private static String table(ListVotersResponse quorum) {
             Table table = new Table("BROKER", "ROLE", "STATE");
-            for (Member member : quorum.members()) {
+            for (QuorumMember member : quorum.getMembersList()) {
                 table.row(
-                        member.brokerId(),
-                        member.role().name().toLowerCase(Locale.ROOT),
-                        member.alive() ? "up" : "down");
+                        member.getBrokerId(),
+                        member.getRole().name().toLowerCase(Locale.ROOT),
+                        member.getAlive() ? "up" : "down");
             }
-            return table + "target quorum size: " + quorum.quorumSize() + "\n";
-        }
-
-        private static JsonObject toJson(QuorumDescription quorum) {
-            return JsonObject.of(quorum).order("members", "quorumSize");
+            return table + "target quorum size: " + quorum.getQuorumSize() + "\n";
         }
     }
 
     /** A command that requests a change and waits for Raft to complete it. */
     private abstract static class Change extends ClientCommand {
         @Parameters(paramLabel = "BROKER", description = "Broker id.")
-        int broker;
+        private int broker;
 
         @Option(names = "--no-wait", description = "Return immediately instead of waiting for the change to finish.")
         private boolean noWait;
@@ -92,19 +97,19 @@ final class VoterCommands implements Callable<Integer> {
             super(console);
         }
 
-        /** Returns the voters after the change. */
-        abstract List<Integer> request(MillraceClient client);
+        abstract MethodDescriptor<ChangeVoterRequest, ChangeVoterResponse> method();
 
         @Override
         protected final void run(MillraceClient client) {
-            List<Integer> target = request(client);
+            var request = ChangeVoterRequest.newBuilder().setBrokerId(broker).build();
+            List<Integer> target = client.call(method(), request).getTargetVotersList();
             if (target.size() % 2 == 0) {
                 console.err()
                         .println("millrace: warning: " + target.size() + " voters tolerate no more failures than "
                                 + (target.size() - 1) + "; use an odd number");
             }
             long deadlineNanos = System.nanoTime() + timeout().toNanos();
-            while (!noWait && !hasVoters(client.admin().listVoters(), target)) {
+            while (!noWait && !hasVoters(list(client), target)) {
                 if (System.nanoTime() - deadlineNanos > 0) {
                     throw new CliException("timed out waiting for the voters to change to " + target
                             + "; see 'millrace cluster voters list'");
@@ -114,13 +119,13 @@ final class VoterCommands implements Callable<Integer> {
             console.print("the metadata voters " + (noWait ? "will be " : "are ") + target + "\n");
         }
 
-        private static boolean hasVoters(QuorumDescription quorum, List<Integer> target) {
-            List<Member> members = quorum.members().stream()
-                    .filter(member -> member.role() != Role.EXCLUDED)
+        private static boolean hasVoters(ListVotersResponse quorum, List<Integer> target) {
+            List<QuorumMember> members = quorum.getMembersList().stream()
+                    .filter(member -> member.getRole() != Role.EXCLUDED)
                     .toList();
-            return members.stream().map(Member::brokerId).toList().equals(target)
+            return members.stream().map(QuorumMember::getBrokerId).toList().equals(target)
                     && members.stream()
-                            .noneMatch(member -> member.role() == Role.JOINING || member.role() == Role.LEAVING);
+                            .noneMatch(member -> member.getRole() == Role.JOINING || member.getRole() == Role.LEAVING);
         }
     }
 
@@ -131,8 +136,8 @@ final class VoterCommands implements Callable<Integer> {
         }
 
         @Override
-        List<Integer> request(MillraceClient client) {
-            return client.admin().addVoter(broker);
+        MethodDescriptor<ChangeVoterRequest, ChangeVoterResponse> method() {
+            return AdminServiceGrpc.getAddVoterMethod();
         }
     }
 
@@ -148,8 +153,8 @@ final class VoterCommands implements Callable<Integer> {
         }
 
         @Override
-        List<Integer> request(MillraceClient client) {
-            return client.admin().removeVoter(broker);
+        MethodDescriptor<ChangeVoterRequest, ChangeVoterResponse> method() {
+            return AdminServiceGrpc.getRemoveVoterMethod();
         }
     }
 }

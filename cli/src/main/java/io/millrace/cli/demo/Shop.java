@@ -20,6 +20,8 @@ import io.millrace.client.queue.QueueSettings;
 import io.millrace.client.queue.ShareGroupDescription;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.DescribeFeaturesRequest;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -259,7 +261,7 @@ final class Shop {
 
     /** Writes Avro records. Stays idle until the cluster's feature level allows schemas. */
     private void pay() {
-        if (client.admin().describeFeatures().level() < 2) {
+        if (featureLevel() < 2) {
             boolean unused = isOpenAfter(Duration.ofMinutes(1));
             return;
         }
@@ -281,7 +283,7 @@ final class Shop {
 
     /** Sends the emails of four tenants, one of which is noisy. Stays idle until the feature level allows fairness. */
     private void mail() {
-        if (client.admin().describeFeatures().level() < 3) {
+        if (featureLevel() < 3) {
             boolean unused = isOpenAfter(Duration.ofMinutes(1));
             return;
         }
@@ -323,5 +325,11 @@ final class Shop {
     private static ProducerRecord email(String tenant, String type) {
         String json = JsonObject.of("tenant", tenant).with("type", type).line();
         return ProducerRecord.of(EMAILS, Bytes.utf8(json.strip()));
+    }
+
+    private int featureLevel() {
+        var request = DescribeFeaturesRequest.getDefaultInstance();
+        return client.call(AdminServiceGrpc.getDescribeFeaturesMethod(), request)
+                .getFeatureLevel();
     }
 }

@@ -1,18 +1,19 @@
 package io.millrace.cli.records;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.queue.DeadLetter;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.v1.DeadLetter;
+import io.millrace.protocol.v1.ListDeadLettersRequest;
+import io.millrace.protocol.v1.QueueServiceGrpc;
 import io.millrace.schema.WireFormat.Part;
-import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -60,6 +61,7 @@ public final class DeadLetterCommands extends CommandGroup {
             description = "List a topic's dead letters that have not been redriven or purged.")
     static final class ListAll extends ClientCommand {
         private static final int LIMIT_MAX = 10_000;
+        private static final int PAGE_SIZE_MAX = 1_000;
 
         @Parameters(paramLabel = "TOPIC", description = "Original topic, without .dlq.")
         private String topic = "";
@@ -92,10 +94,10 @@ public final class DeadLetterCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            List<DeadLetter> found = client.queueAdmin().listDeadLetters(group, topic, limit + 1);
+            List<DeadLetter> found = list(client, limit + 1);
             List<DeadLetter> shown = found.subList(0, Math.min(limit, found.size()));
             RecordDecoder decoder = raw.decoder(client, console);
-            console.print(json ? Json.line(out -> write(out, shown, decoder)) : table(shown, decoder));
+            console.print(json ? JsonObject.of("deadLetters", shown).line() : table(shown, decoder));
             if (found.size() > limit) {
                 console.warn(List.of("there are more dead letters than the --limit of " + limit));
             }
@@ -112,34 +114,28 @@ public final class DeadLetterCommands extends CommandGroup {
         private static String table(List<DeadLetter> letters, RecordDecoder decoder) {
             Table table = new Table("ID", "GROUP", "ORIGINAL", "KEY", "RETRIES", "REASON");
             for (DeadLetter letter : letters) {
-                Bytes key = decoder.display(
-                        Part.KEY, letter.record().key(), letter.record().headers());
+                Bytes key = decoder.display(Part.KEY, letter.getRecord());
                 table.row(
-                        letter.record().partition() + ":" + letter.record().offset(),
-                        letter.group().isEmpty() ? "-" : Text.printable(letter.group()),
-                        letter.originalPartition() + ":" + letter.originalOffset(),
+                        letter.getPartition() + ":" + letter.getRecord().getOffset(),
+                        letter.getGroup().isEmpty() ? "-" : Text.printable(letter.getGroup()),
+                        letter.getOriginalPartition() + ":" + letter.getOriginalOffset(),
                         key == null ? "-" : Text.printable(key.toUtf8()),
-                        letter.retries(),
-                        Text.printable(letter.reason()));
+                        letter.getRetryCount(),
+                        Text.printable(letter.getFailureReason()));
             }
             return table.toString();
         }
 
-        private static void write(JsonGenerator out, List<DeadLetter> letters, RecordDecoder decoder)
-                throws IOException {
-            out.writeStartObject();
-            Json.writeObjects(out, "deadLetters", letters, letter -> {
-                out.writeNumberField("partition", letter.record().partition());
-                out.writeNumberField("offset", letter.record().offset());
-                out.writeStringField("group", letter.group());
-                RecordFormat.writeJson(
-                        out, Part.KEY, letter.record().key(), letter.record().headers(), decoder);
-                out.writeNumberField("originalPartition", letter.originalPartition());
-                out.writeNumberField("originalOffset", letter.originalOffset());
-                out.writeNumberField("retryCount", letter.retries());
-                out.writeStringField("failureReason", letter.reason());
-            });
-            out.writeEndObject();
+        private List<DeadLetter> list(MillraceClient client, int count) {
+            var request = ListDeadLettersRequest.newBuilder().setGroup(group).setTopic(topic);
+            List<DeadLetter> found = new ArrayList<>();
+            do {
+                request.setLimit(Math.min(count - found.size(), PAGE_SIZE_MAX));
+                var page = client.call(QueueServiceGrpc.getListDeadLettersMethod(), request.build());
+                found.addAll(page.getDeadLettersList());
+                request.setPageToken(page.getNextPageToken());
+            } while (found.size() < count && !request.getPageToken().isEmpty());
+            return found;
         }
     }
 
@@ -176,7 +172,7 @@ public final class DeadLetterCommands extends CommandGroup {
         protected void run(MillraceClient client) {
             RecordFormat output = RecordFormat.parse(format, raw.decoder(client, console));
             String[] position = id.split(":", 2);
-            DeadLetter letter =
+            var letter =
                     client.queueAdmin().deadLetter(topic, Integer.parseInt(position[0]), Long.parseLong(position[1]));
             output.print(console, List.of(letter.record()));
         }

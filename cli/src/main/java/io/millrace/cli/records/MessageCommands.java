@@ -1,26 +1,23 @@
 package io.millrace.cli.records;
 
-import com.fasterxml.jackson.core.JsonGenerator;
+import com.google.protobuf.ByteString;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Json;
-import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.MessageTrace;
-import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.protocol.Bytes;
-import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.v1.MessageTrace;
+import io.millrace.protocol.v1.TraceMessageRequest;
+import io.millrace.protocol.v1.TraceServiceGrpc;
 import io.millrace.schema.WireFormat.Part;
-import java.io.IOException;
 import java.time.Instant;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -89,56 +86,61 @@ public final class MessageCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            OptionalInt number = partition == null ? OptionalInt.empty() : OptionalInt.of(partition);
-            MessageTrace trace = key != null
-                    ? client.admin().traceKey(topic, number, Bytes.utf8(key))
-                    : client.admin()
-                            .traceMessage(
-                                    new TopicPartition(topic, number.orElseThrow()), Objects.requireNonNull(offset));
+            var request = TraceMessageRequest.newBuilder().setTopic(topic);
+            if (partition != null) {
+                request.setPartition(partition);
+            }
+            if (key != null) {
+                request.setKey(ByteString.copyFromUtf8(key));
+            } else {
+                request.setOffset(Objects.requireNonNull(offset));
+            }
+            MessageTrace trace = client.call(TraceServiceGrpc.getTraceMessageMethod(), request.build());
             // Truncated data is not decoded, because a part of a Protobuf message can look complete.
             RecordDecoder all = raw.decoder(client, console);
             RecordDecoder decoder = data -> data.sizeBytes() >= TRACED_BYTES_MAX ? Optional.empty() : all.decode(data);
             if (json) {
-                console.print(Json.line(out -> write(out, trace, decoder)));
-            } else {
-                trace.message().ifPresent(message -> console.print(text(trace, message, decoder)));
+                console.print(Json.line(trace));
+            } else if (trace.hasRecord()) {
+                console.print(text(trace, decoder));
             }
-            console.warn(trace.warnings());
-            if (trace.message().isEmpty()) {
-                throw new CliException(trace.summary());
+            console.warn(trace.getWarningsList());
+            if (!trace.hasRecord()) {
+                throw new CliException(trace.getSummary());
             }
         }
     }
 
-    private static String text(MessageTrace trace, MessageTrace.Message message, RecordDecoder decoder) {
-        ConsumerRecord record = message.record();
-        String replicas = trace.replicas().stream()
-                .map(replica -> "broker " + replica.brokerId() + (replica.leader() ? " (leader) " : " ")
-                        + words(replica.state()))
+    private static String text(MessageTrace trace, RecordDecoder decoder) {
+        String replicas = trace.getReplicasList().stream()
+                .map(replica -> "broker " + replica.getBrokerId() + (replica.getLeader() ? " (leader) " : " ")
+                        + words(replica.getState()))
                 .collect(Collectors.joining(", "));
         Table facts = new Table(
                         "Message:",
-                        record.topic() + ", partition " + record.partition() + ", offset " + record.offset())
-                .row("Timestamp:", Instant.ofEpochMilli(record.timestampMillis()))
-                .row("Raft term:", message.term())
-                .row("Key:", preview(decoder.display(Part.KEY, record.key(), record.headers())))
+                        trace.getTopic() + ", partition " + trace.getPartition() + ", offset " + trace.getOffset())
+                .row("Timestamp:", Instant.ofEpochMilli(trace.getRecord().getTimestampMillis()))
+                .row("Raft term:", trace.getTerm())
+                .row("Key:", preview(decoder.display(Part.KEY, trace.getRecord())))
                 .row(
                         "Value:",
-                        preview(decoder.display(Part.VALUE, record.value(), record.headers())) + " ("
-                                + Text.count(message.valueBytes(), "byte", "bytes") + ")")
+                        preview(decoder.display(Part.VALUE, trace.getRecord())) + " ("
+                                + Text.count(trace.getValueBytes(), "byte", "bytes") + ")")
                 .row("Replicas:", replicas)
-                .row("Transaction:", words(message.transaction()));
+                .row("Transaction:", words(trace.getTransaction()));
         Table groups = new Table("GROUP", "TYPE", "STATE");
-        trace.consumerGroups().forEach(group -> groups.row(Text.printable(group.group()), "consumer", group.summary()));
-        trace.shareGroups()
-                .forEach(group -> groups.row(Text.printable(group.group()), "share", Text.printable(group.summary())));
-        boolean noGroups =
-                trace.consumerGroups().isEmpty() && trace.shareGroups().isEmpty();
-        return trace.summary() + "\n\n" + facts + "\n" + (noGroups ? "No groups were found.\n" : groups);
+        trace.getConsumerGroupsList()
+                .forEach(group -> groups.row(Text.printable(group.getGroup()), "consumer", group.getSummary()));
+        trace.getShareGroupsList()
+                .forEach(group ->
+                        groups.row(Text.printable(group.getGroup()), "share", Text.printable(group.getSummary())));
+        boolean noGroups = trace.getConsumerGroupsList().isEmpty()
+                && trace.getShareGroupsList().isEmpty();
+        return trace.getSummary() + "\n\n" + facts + "\n" + (noGroups ? "No groups were found.\n" : groups);
     }
 
-    private static String words(String constant) {
-        return constant.toLowerCase(Locale.ROOT).replace('_', ' ');
+    private static String words(Enum<?> constant) {
+        return constant.name().toLowerCase(Locale.ROOT).replace('_', ' ');
     }
 
     private static String preview(@Nullable Bytes bytes) {
@@ -147,32 +149,5 @@ public final class MessageCommands extends CommandGroup {
         }
         int size = Math.min(bytes.size(), PREVIEW_BYTES_MAX);
         return Text.printable(bytes.slice(0, size).toUtf8()) + (size < bytes.size() ? "..." : "");
-    }
-
-    private static void write(JsonGenerator out, MessageTrace trace, RecordDecoder decoder) throws IOException {
-        out.writeStartObject();
-        JsonObject.of("status", trace.status())
-                .with("summary", trace.summary())
-                .withAll(trace.partition())
-                .with("offset", trace.offset())
-                .writeFields(out);
-        if (trace.message().isPresent()) {
-            MessageTrace.Message message = trace.message().get();
-            ConsumerRecord record = message.record();
-            out.writeObjectFieldStart("record");
-            out.writeNumberField("timestampMillis", record.timestampMillis());
-            RecordFormat.writeContent(out, record.key(), record.value(), record.headers(), decoder);
-            out.writeEndObject();
-            JsonObject.of(message)
-                    .without("record")
-                    .rename("truncated", "recordTruncated")
-                    .writeFields(out);
-        }
-        JsonObject.of("replicas", trace.replicas())
-                .with("consumerGroups", trace.consumerGroups())
-                .with("shareGroups", trace.shareGroups())
-                .with("warnings", trace.warnings())
-                .writeFields(out);
-        out.writeEndObject();
     }
 }

@@ -1,6 +1,8 @@
 package io.millrace.cli.records;
 
+import com.google.protobuf.ByteString;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.Header;
 import io.millrace.schema.WireFormat;
 import java.util.List;
@@ -20,5 +22,20 @@ public interface RecordDecoder {
                 .flatMap(this::decode)
                 .map(Bytes::utf8)
                 .orElse(data);
+    }
+
+    /** Returns the key or the value of a record in a response, as JSON if it can be decoded. */
+    default @Nullable Bytes display(WireFormat.Part part, io.millrace.protocol.v1.Record record) {
+        Bytes data = part == WireFormat.Part.KEY
+                ? bytes(record.hasKey(), record.getKey())
+                : bytes(record.hasValue(), record.getValue());
+        List<Header> headers = record.getHeadersList().stream()
+                .map(header -> new Header(header.getKey(), bytes(header.hasValue(), header.getValue())))
+                .toList();
+        return display(part, data, headers);
+    }
+
+    private static @Nullable Bytes bytes(boolean isPresent, ByteString content) {
+        return isPresent ? ByteStrings.toBytes(content) : null;
     }
 }

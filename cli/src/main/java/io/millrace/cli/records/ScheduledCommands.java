@@ -1,6 +1,5 @@
 package io.millrace.cli.records;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
@@ -11,11 +10,17 @@ import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.cli.support.TopicArgument;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.producer.ProducerRecord;
-import io.millrace.client.scheduler.ScheduledMessage;
+import io.millrace.client.scheduler.ScheduledMessage.State;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.v1.DescribeScheduledMessageRequest;
+import io.millrace.protocol.v1.Header;
+import io.millrace.protocol.v1.ListScheduledMessagesRequest;
+import io.millrace.protocol.v1.ScheduledMessage;
+import io.millrace.protocol.v1.SchedulerServiceGrpc;
 import io.millrace.schema.WireFormat.Part;
-import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -46,6 +51,7 @@ public final class ScheduledCommands extends CommandGroup {
                     + " they were stored.")
     static final class ListAll extends ClientCommand {
         private static final int LIMIT_MAX = 100_000;
+        private static final int PAGE_SIZE_MAX = 1_000;
 
         @Mixin
         private final TopicArgument topic = new TopicArgument();
@@ -69,18 +75,24 @@ public final class ScheduledCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            List<ScheduledMessage> found = client.scheduler().list(topic.name(), limit + 1);
+            List<ScheduledMessage> found = list(client, limit + 1);
             List<ScheduledMessage> shown = found.subList(0, Math.min(limit, found.size()));
-            console.print(json ? Json.line(out -> writeAll(out, shown)) : table(shown));
+            console.print(json ? JsonObject.of("messages", shown).line() : table(shown));
             if (found.size() > limit) {
                 console.err().println("millrace: the topic has more scheduled messages than --limit " + limit);
             }
         }
 
-        private static void writeAll(JsonGenerator out, List<ScheduledMessage> messages) throws IOException {
-            out.writeStartObject();
-            Json.writeArray(out, "messages", messages, message -> write(out, message, RecordDecoder.RAW));
-            out.writeEndObject();
+        private List<ScheduledMessage> list(MillraceClient client, int count) {
+            var request = ListScheduledMessagesRequest.newBuilder().setTopic(topic.name());
+            List<ScheduledMessage> found = new ArrayList<>();
+            do {
+                request.setPageSize(Math.min(count - found.size(), PAGE_SIZE_MAX));
+                var page = client.call(SchedulerServiceGrpc.getListScheduledMessagesMethod(), request.build());
+                found.addAll(page.getMessagesList());
+                request.setPageToken(page.getNextPageToken());
+            } while (found.size() < count && !request.getPageToken().isEmpty());
+            return found;
         }
     }
 
@@ -112,21 +124,25 @@ public final class ScheduledCommands extends CommandGroup {
         @Override
         protected void run(MillraceClient client) {
             RecordDecoder decoder = raw.decoder(client, console);
-            ScheduledMessage found = client.scheduler().describe(id, !noRecord);
+            var request = DescribeScheduledMessageRequest.newBuilder()
+                    .setId(id)
+                    .setIncludeRecord(!noRecord)
+                    .build();
+            ScheduledMessage found = client.call(SchedulerServiceGrpc.getDescribeScheduledMessageMethod(), request);
             console.print(
                     json
-                            ? Json.line(out -> write(out, found, decoder))
-                            : table(List.of(found))
-                                    + found.record()
-                                            .map(it -> text(it, decoder))
-                                            .orElse(""));
+                            ? Json.line(found)
+                            : table(List.of(found)) + (found.hasRecord() ? text(found.getRecord(), decoder) : ""));
         }
 
-        private static String text(ProducerRecord record, RecordDecoder decoder) {
-            StringBuilder text =
-                    new StringBuilder(line("Key", decoder.display(Part.KEY, record.key(), record.headers())));
-            record.headers().forEach(header -> text.append(line("Header " + header.key(), header.value())));
-            return text + line("Value", decoder.display(Part.VALUE, record.value(), record.headers()));
+        private static String text(io.millrace.protocol.v1.Record record, RecordDecoder decoder) {
+            StringBuilder text = new StringBuilder(line("Key", decoder.display(Part.KEY, record)));
+            for (Header header : record.getHeadersList()) {
+                text.append(line(
+                        "Header " + header.getKey(),
+                        header.hasValue() ? ByteStrings.toBytes(header.getValue()) : null));
+            }
+            return text + line("Value", decoder.display(Part.VALUE, record));
         }
 
         private static String line(String label, @Nullable Bytes bytes) {
@@ -153,8 +169,8 @@ public final class ScheduledCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            ScheduledMessage.State state = client.scheduler().cancel(id);
-            if (state != ScheduledMessage.State.CANCELLED) {
+            State state = client.scheduler().cancel(id);
+            if (state != State.CANCELLED) {
                 throw new CliException("it is too late to cancel " + id + ": its state is " + state);
             }
             console.report("cancelled " + id + "\n");
@@ -164,29 +180,14 @@ public final class ScheduledCommands extends CommandGroup {
     private static String table(List<ScheduledMessage> messages) {
         Table table = new Table("ID", "TOPIC", "PARTITION", "STATE", "DUE", "BYTES", "GROUP", "CHECKS");
         messages.forEach(message -> table.row(
-                message.id(),
-                message.topic(),
-                message.partition(),
-                message.state(),
-                message.deliverAt(),
-                message.sizeBytes(),
-                message.producerGroup().isEmpty() ? "-" : Text.printable(message.producerGroup()),
-                message.producerGroup().isEmpty() ? "-" : message.checks()));
+                message.getId(),
+                message.getTopic(),
+                message.getPartition(),
+                Text.withoutPrefix("SCHEDULED_STATE_", message.getState()),
+                Instant.ofEpochMilli(message.getDeliverAtMillis()),
+                message.getSizeBytes(),
+                message.getProducerGroup().isEmpty() ? "-" : Text.printable(message.getProducerGroup()),
+                message.getProducerGroup().isEmpty() ? "-" : message.getChecks()));
         return table.toString();
-    }
-
-    private static void write(JsonGenerator out, ScheduledMessage message, RecordDecoder decoder) throws IOException {
-        out.writeStartObject();
-        JsonObject.of(message)
-                .rename("deliverAt", "deliverAtMillis")
-                .with("deliverAtMillis", message.deliverAt().toEpochMilli())
-                .order("deliverAtMillis", "sizeBytes")
-                .without("record")
-                .writeFields(out);
-        if (message.record().isPresent()) {
-            ProducerRecord record = message.record().get();
-            RecordFormat.writeContent(out, record.key(), record.value(), record.headers(), decoder);
-        }
-        out.writeEndObject();
     }
 }

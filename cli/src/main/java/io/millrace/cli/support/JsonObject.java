@@ -1,8 +1,10 @@
 package io.millrace.cli.support;
 
 import com.fasterxml.jackson.core.JsonGenerator;
+import com.google.protobuf.Message;
 import io.millrace.client.common.HostPort;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.protobuf.JsonForm;
 import io.millrace.protocol.security.Principal;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;
@@ -97,21 +99,6 @@ public final class JsonObject {
         return this;
     }
 
-    public JsonObject rename(String name, String newName) {
-        names.set(indexOf(name), newName);
-        values.put(newName, values.remove(name));
-        return this;
-    }
-
-    /** Moves fields directly behind the first one. */
-    public JsonObject order(String first, String... following) {
-        for (String name : following) {
-            names.remove(indexOf(name));
-        }
-        names.addAll(indexOf(first) + 1, List.of(following));
-        return this;
-    }
-
     /** Returns the object as one line. */
     public String line() {
         return Json.line(out -> write(out, this));
@@ -152,6 +139,8 @@ public final class JsonObject {
             out.writeString(constant.name());
         } else if (value instanceof Duration duration) {
             out.writeNumber(duration.toMillis());
+        } else if (value instanceof Message message) {
+            write(out, JsonForm.of(message));
         } else if (value instanceof Record record) {
             write(out, of(record));
         } else if (value instanceof Map<?, ?> map) {

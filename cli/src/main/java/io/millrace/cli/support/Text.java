@@ -18,6 +18,17 @@ public final class Text {
         return name.replaceAll("[\\p{Cc}\\x{202A}-\\x{202E}\\x{2066}-\\x{2069}]", "?");
     }
 
+    /** Returns the name of a protobuf enum's constant without the prefix that all its constants share. */
+    public static String withoutPrefix(String prefix, Enum<?> constant) {
+        String name = constant.name();
+        return name.startsWith(prefix) ? name.substring(prefix.length()) : name;
+    }
+
+    /** Formats a partition as {@code orders-0}. */
+    public static String partition(String topic, int partition) {
+        return topic + "-" + partition;
+    }
+
     /** Formats a ratio as a percentage, where 1 is 100 %. */
     public static String percent(double ratio) {
         return Math.round(100 * ratio) + " %";

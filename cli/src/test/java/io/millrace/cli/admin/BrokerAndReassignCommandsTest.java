@@ -1,5 +1,7 @@
 package io.millrace.cli.admin;
 
+import static io.millrace.cli.admin.RebalanceReplicasTest.load;
+import static io.millrace.cli.admin.RebalanceReplicasTest.totals;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -8,21 +10,21 @@ import io.millrace.cli.MillraceCli;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ExitStatus;
-import io.millrace.client.admin.BrokerConfig;
-import io.millrace.client.admin.BrokerListing;
-import io.millrace.client.admin.PartitionReassignment;
-import io.millrace.client.admin.ReassignmentPlan;
-import io.millrace.client.admin.ReplicaRebalancePlan;
-import io.millrace.client.common.HostPort;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.v1.Broker;
+import io.millrace.protocol.v1.BrokerSetting;
+import io.millrace.protocol.v1.BrokerState;
+import io.millrace.protocol.v1.ConfigOverrides;
+import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
+import io.millrace.protocol.v1.Move;
+import io.millrace.protocol.v1.Reassignment;
+import io.millrace.protocol.v1.ReassignmentPlan;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -90,12 +92,20 @@ class BrokerAndReassignCommandsTest {
 
     @Test
     void configDescribeShowsTheSourceOfEachSetting() {
-        BrokerConfig config = new BrokerConfig(
-                2,
-                List.of(
-                        new BrokerConfig.Setting("millrace.client.port", "9093", "FILE", "b.conf:3", false),
-                        new BrokerConfig.Setting("millrace.max-message-size", "5", "DEFAULT", "", true)),
-                Map.of(OptionalInt.of(2), new TreeMap<>(Map.of("retention-time", "7 days"))));
+        DescribeBrokerConfigResponse config = DescribeBrokerConfigResponse.newBuilder()
+                .setBrokerId(2)
+                .addSettings(BrokerSetting.newBuilder()
+                        .setKey("millrace.client.port")
+                        .setValue("9093")
+                        .setOrigin(BrokerSetting.Origin.FILE)
+                        .setLocation("b.conf:3"))
+                .addSettings(BrokerSetting.newBuilder()
+                        .setKey("millrace.max-message-size")
+                        .setValue("5")
+                        .setOrigin(BrokerSetting.Origin.DEFAULT)
+                        .setLive(true))
+                .addOverrides(ConfigOverrides.newBuilder().setBrokerId(2).putSettings("retention-time", "7 days"))
+                .build();
         assertThat(ConfigCommands.Describe.settings(config).toString())
                 .isEqualTo(
                         """
@@ -139,18 +149,22 @@ class BrokerAndReassignCommandsTest {
     @Test
     void reassignmentTableShowsTheBlockedReason() {
         assertThat(ReassignCommand.table(List.of(
-                        new PartitionReassignment(
-                                new TopicPartition("orders", 0),
-                                List.of(1, 2),
-                                List.of(1, 3),
-                                PartitionReassignment.Cause.REQUESTED,
-                                ""),
-                        new PartitionReassignment(
-                                new TopicPartition("orders", 1),
-                                List.of(2, 1),
-                                List.of(3, 1),
-                                PartitionReassignment.Cause.DRAIN,
-                                "orders-1 has no leader"))))
+                        Reassignment.newBuilder()
+                                .setTopic("orders")
+                                .setPartition(0)
+                                .addAllReplicas(List.of(1, 2))
+                                .addAllTarget(List.of(1, 3))
+                                .setCause(Reassignment.Cause.REQUESTED)
+                                .setBlockedReason("")
+                                .build(),
+                        Reassignment.newBuilder()
+                                .setTopic("orders")
+                                .setPartition(1)
+                                .addAllReplicas(List.of(2, 1))
+                                .addAllTarget(List.of(3, 1))
+                                .setCause(Reassignment.Cause.DRAIN)
+                                .setBlockedReason("orders-1 has no leader")
+                                .build())))
                 .isEqualTo(
                         """
                         PARTITION  FROM  TO   CAUSE      BLOCKED BY
@@ -161,7 +175,7 @@ class BrokerAndReassignCommandsTest {
 
     @Test
     void brokerListShowsDrainProgressAndBlockedReason() {
-        List<BrokerListing> brokers = List.of(
+        List<BrokerState> brokers = List.of(
                 listing(1, false, 7, ""), listing(2, true, 3, "orders-0 has no leader"), listing(3, true, 0, ""));
         assertThat(BrokerCommands.ListAll.table(brokers))
                 .isEqualTo(
@@ -198,52 +212,47 @@ class BrokerAndReassignCommandsTest {
 
     @Test
     void drainedVoterIsNotSafeToStopIfTheQuorumNeedsIt() {
-        List<BrokerListing> all = List.of(voter(1, true), voter(2, true), voter(3, true));
+        List<BrokerState> all = List.of(voter(1, true), voter(2, true), voter(3, true));
         assertThat(BrokerCommands.quorumWarning(all, 3)).isEmpty();
-        List<BrokerListing> oneDown = List.of(voter(1, false), voter(2, true), voter(3, true));
+        List<BrokerState> oneDown = List.of(voter(1, false), voter(2, true), voter(3, true));
         assertThat(BrokerCommands.quorumWarning(oneDown, 3))
                 .contains("do not stop it yet, because only 1 of the 3 metadata voters would remain");
         assertThat(BrokerCommands.quorumWarning(oneDown, 4)).as("not a voter").isEmpty();
     }
 
-    private static BrokerListing listing(int id, boolean draining, int replicas, String blockedReason) {
+    private static BrokerState listing(int id, boolean draining, int replicas, String blockedReason) {
         return listing(id, true, draining, replicas, blockedReason);
     }
 
-    private static BrokerListing voter(int id, boolean alive) {
+    private static BrokerState voter(int id, boolean alive) {
         return listing(id, alive, false, 0, "");
     }
 
-    private static BrokerListing listing(int id, boolean alive, boolean draining, int replicas, String blockedReason) {
-        return new BrokerListing(
-                id,
-                new HostPort("host", 9092),
-                alive,
-                draining,
-                Optional.empty(),
-                replicas,
-                0,
-                0,
-                true,
-                blockedReason,
-                false);
+    private static BrokerState listing(int id, boolean alive, boolean draining, int replicas, String blockedReason) {
+        return BrokerState.newBuilder()
+                .setBroker(Broker.newBuilder()
+                        .setId(id)
+                        .setHost("host")
+                        .setPort(9092)
+                        .setAlive(alive))
+                .setDraining(draining)
+                .setReplicas(replicas)
+                .setMetadataVoter(true)
+                .setBlockedReason(blockedReason)
+                .build();
     }
 
     @Test
     void planShowsReasonsAndBrokerLoads() {
-        ReassignmentPlan plan = new ReassignmentPlan(
-                List.of(new ReassignmentPlan.Reassignment(
-                        new TopicPartition("orders", 0), List.of(1, 2), List.of(1, 3), "broker 2 is draining")),
-                List.of(
-                        new ReplicaRebalancePlan.BrokerLoad(
-                                2,
-                                new ReplicaRebalancePlan.Load(1, 0, MIB, 9 * MIB, 1.5),
-                                new ReplicaRebalancePlan.Load(0, 0, 0, 0, 0)),
-                        new ReplicaRebalancePlan.BrokerLoad(
-                                3,
-                                new ReplicaRebalancePlan.Load(0, 0, 0, 0, 0),
-                                new ReplicaRebalancePlan.Load(1, 0, MIB, 9 * MIB, 1.5))),
-                List.of());
+        ReassignmentPlan plan = ReassignmentPlan.newBuilder()
+                .addMoves(Move.newBuilder()
+                        .setTopic("orders")
+                        .addAllFrom(List.of(1, 2))
+                        .addAllTo(List.of(1, 3))
+                        .setReason("broker 2 is draining"))
+                .addBrokers(load(2, totals(1, 0, MIB, 9 * MIB, 1.5), totals(0, 0, 0, 0, 0)))
+                .addBrokers(load(3, totals(0, 0, 0, 0, 0), totals(1, 0, MIB, 9 * MIB, 1.5)))
+                .build();
         assertThat(ReassignmentPrinter.plan(plan, true))
                 .isEqualTo(
                         """

@@ -2,10 +2,9 @@ package io.millrace.cli.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.client.admin.BrokerHealth.Affected;
-import io.millrace.client.admin.BrokerHealth.Problem;
-import io.millrace.client.admin.BrokerHealth.Status;
-import java.time.Instant;
+import io.millrace.protocol.v1.Affected;
+import io.millrace.protocol.v1.GetHealthResponse;
+import io.millrace.protocol.v1.Problem;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -14,13 +13,21 @@ class ClusterStatusTest {
     /** Returns a problem as a broker reports it, with the total count and at most 100 affected resources. */
     private static Problem problem(String name, int from, int count) {
         List<Affected> listed = IntStream.range(from, from + Math.min(100, count))
-                .mapToObj(i -> new Affected("orders-" + i, "", Instant.EPOCH.plusSeconds(from)))
+                .mapToObj(i -> Affected.newBuilder()
+                        .setSubject("orders-" + i)
+                        .setSinceMillis(1_000L * from)
+                        .build())
                 .toList();
-        return new Problem(name, Status.WARNING, count, Instant.EPOCH, "wait", listed);
+        return Problem.newBuilder()
+                .setName(name)
+                .setSeverity(GetHealthResponse.Status.WARNING)
+                .setCount(count)
+                .addAllAffected(listed)
+                .build();
     }
 
     private static int count(Problem... reports) {
-        return ClusterStatus.merged(List.of(reports)).get(0).count();
+        return ClusterStatus.merged(List.of(reports)).get(0).getCount();
     }
 
     @Test

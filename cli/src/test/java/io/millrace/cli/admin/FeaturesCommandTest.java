@@ -2,9 +2,7 @@ package io.millrace.cli.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.client.admin.FeatureDescription;
-import io.millrace.client.admin.FeatureDescription.SupportedLevels;
-import java.util.List;
+import io.millrace.protocol.v1.DescribeFeaturesResponse;
 import org.junit.jupiter.api.Test;
 
 class FeaturesCommandTest {
@@ -20,7 +18,9 @@ class FeaturesCommandTest {
     }
 
     private static int defaultLevel(int firstMax, int secondMax) {
-        return FeaturesCommand.defaultLevel(new FeatureDescription(
-                1, List.of(new SupportedLevels(1, 1, firstMax), new SupportedLevels(2, 1, secondMax))));
+        var features = DescribeFeaturesResponse.newBuilder().setFeatureLevel(1);
+        features.addBrokersBuilder().setBrokerId(1).setLevelMax(firstMax);
+        features.addBrokersBuilder().setBrokerId(2).setLevelMax(secondMax);
+        return FeaturesCommand.defaultLevel(features.build());
     }
 }

@@ -2,18 +2,27 @@ package io.millrace.cli.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.client.admin.LeaderRebalancePlan;
-import java.util.List;
+import io.millrace.protocol.v1.LeaderLoad;
+import io.millrace.protocol.v1.LeaderMove;
+import io.millrace.protocol.v1.RebalanceLeadersResponse;
 import org.junit.jupiter.api.Test;
 
 class RebalanceLeadersTest {
-    private static final List<LeaderRebalancePlan.LeaderLoad> LOADS =
-            List.of(new LeaderRebalancePlan.LeaderLoad(1, 1.5, 1.0), new LeaderRebalancePlan.LeaderLoad(2, 0, 0.996));
+    private static final RebalanceLeadersResponse BALANCED = RebalanceLeadersResponse.newBuilder()
+            .addBrokers(LeaderLoad.newBuilder().setBrokerId(1).setBefore(1.5).setAfter(1))
+            .addBrokers(LeaderLoad.newBuilder().setBrokerId(2).setAfter(0.996))
+            .build();
 
     @Test
     void planShowsReasonsAndResultingLoads() {
-        LeaderRebalancePlan plan = new LeaderRebalancePlan(
-                List.of(new LeaderRebalancePlan.Transfer("orders", 3, 1, 2, "broker 1 is overloaded")), LOADS);
+        RebalanceLeadersResponse plan = BALANCED.toBuilder()
+                .addMoves(LeaderMove.newBuilder()
+                        .setTopic("orders")
+                        .setPartition(3)
+                        .setFrom(1)
+                        .setTo(2)
+                        .setReason("broker 1 is overloaded"))
+                .build();
         assertThat(ClusterCommand.RebalanceLeaders.format(plan, true))
                 .isEqualTo(
                         """
@@ -29,7 +38,7 @@ class RebalanceLeadersTest {
 
     @Test
     void emptyPlanReportsThatLeadersAreBalanced() {
-        assertThat(ClusterCommand.RebalanceLeaders.format(new LeaderRebalancePlan(List.of(), LOADS), false))
+        assertThat(ClusterCommand.RebalanceLeaders.format(BALANCED, false))
                 .startsWith("leaders are already balanced\n");
     }
 }

@@ -2,30 +2,51 @@ package io.millrace.cli.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.client.admin.ReassignmentPlan;
-import io.millrace.client.admin.ReplicaRebalancePlan;
-import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.v1.Move;
+import io.millrace.protocol.v1.RebalanceReplicasResponse;
+import io.millrace.protocol.v1.ReplicaLoad;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class RebalanceReplicasTest {
     private static final int MIB = 1 << 20;
-    private static final List<ReplicaRebalancePlan.BrokerLoad> LOADS = List.of(
-            new ReplicaRebalancePlan.BrokerLoad(
-                    1,
-                    new ReplicaRebalancePlan.Load(3, 2, 5 * MIB, 9 * MIB, 1.5),
-                    new ReplicaRebalancePlan.Load(2, 2, 3 * MIB, 6 * MIB, 1)),
-            new ReplicaRebalancePlan.BrokerLoad(
-                    2,
-                    new ReplicaRebalancePlan.Load(1, 0, 0, 0, 0.5),
-                    new ReplicaRebalancePlan.Load(2, 0, 2 * MIB, 3 * MIB, 1)));
+    private static final List<ReplicaLoad> LOADS = List.of(
+            load(1, totals(3, 2, 5 * MIB, 9 * MIB, 1.5), totals(2, 2, 3 * MIB, 6 * MIB, 1)),
+            load(2, totals(1, 0, 0, 0, 0.5), totals(2, 0, 2 * MIB, 3 * MIB, 1)));
 
-    private static ReplicaRebalancePlan planOf(List<ReassignmentPlan.Reassignment> reassignments, boolean recommended) {
-        return new ReplicaRebalancePlan(reassignments, LOADS, recommended, false);
+    private static RebalanceReplicasResponse planOf(List<Move> reassignments, boolean recommended) {
+        return RebalanceReplicasResponse.newBuilder()
+                .addAllMoves(reassignments)
+                .addAllBrokers(LOADS)
+                .setRecommended(recommended)
+                .build();
     }
 
-    private static final List<ReassignmentPlan.Reassignment> ONE = List.of(new ReassignmentPlan.Reassignment(
-            new TopicPartition("orders", 3), List.of(1, 4), List.of(2, 4), "broker 1 carries 150 % of the mean"));
+    static ReplicaLoad load(int broker, ReplicaLoad.Totals before, ReplicaLoad.Totals after) {
+        return ReplicaLoad.newBuilder()
+                .setBrokerId(broker)
+                .setBefore(before)
+                .setAfter(after)
+                .build();
+    }
+
+    static ReplicaLoad.Totals totals(int replicas, int leaders, long bytesPerSecond, long sizeBytes, double load) {
+        return ReplicaLoad.Totals.newBuilder()
+                .setReplicas(replicas)
+                .setPreferredLeaders(leaders)
+                .setBytesInPerSecond(bytesPerSecond)
+                .setSizeBytes(sizeBytes)
+                .setRelativeLoad(load)
+                .build();
+    }
+
+    private static final List<Move> ONE = List.of(Move.newBuilder()
+            .setTopic("orders")
+            .setPartition(3)
+            .addAllFrom(List.of(1, 4))
+            .addAllTo(List.of(2, 4))
+            .setReason("broker 1 carries 150 % of the mean")
+            .build());
 
     @Test
     void planShowsReasonsAndResultingLoads() {
@@ -49,7 +70,8 @@ class RebalanceReplicasTest {
         assertThat(ClusterStatus.rebalanceHint(planOf(ONE, true)))
                 .contains("broker 1 carries 150 % of the mean", "millrace cluster rebalance-replicas", "--dry-run");
         assertThat(ClusterStatus.rebalanceHint(planOf(ONE, false))).isEmpty();
-        assertThat(ClusterStatus.rebalanceHint(new ReplicaRebalancePlan(ONE, LOADS, true, true)))
+        assertThat(ClusterStatus.rebalanceHint(
+                        planOf(ONE, true).toBuilder().setInProgress(true).build()))
                 .contains("rebalance is in progress", "--stop")
                 .doesNotContain("uneven");
     }

@@ -26,20 +26,15 @@ class JsonObjectTest {
 
     @Test
     void differencesLeaveTheOtherFieldsInPlace() {
-        JsonObject json = JsonObject.of(PROGRESS)
-                .rename("age", "ageMillis")
-                .order("topic", "ageMillis")
-                .with("topic", "c")
-                .without("targets")
-                .withoutNulls();
+        JsonObject json =
+                JsonObject.of(PROGRESS).with("topic", "c").without("targets").withoutNulls();
 
-        assertThat(text(json)).isEqualTo("{'topic':'c','ageMillis':2000,'partition':1}");
+        assertThat(text(json)).isEqualTo("{'topic':'c','partition':1,'age':2000}");
     }
 
     @Test
     void unknownFieldIsRejected() {
-        assertThatThrownBy(() -> JsonObject.of(PROGRESS).rename("size", "sizeBytes"))
-                .hasMessageContaining("no field 'size'");
+        assertThatThrownBy(() -> JsonObject.of(PROGRESS).without("size")).hasMessageContaining("no field 'size'");
     }
 
     private static String text(JsonObject json) {

@@ -1,5 +1,6 @@
 package io.millrace.cluster;
 
+import static io.millrace.cluster.OperatorCalls.transferLeader;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.withinPercentage;
 
@@ -87,8 +88,7 @@ class FairQueueFailoverTest {
 
     private static void createQueue(MillraceClient client) {
         client.admin().createTopic(JOBS, PARTITIONS, 3);
-        IntStream.range(0, PARTITIONS)
-                .forEach(i -> Await.untilAsserted(() -> client.admin().transferLeader(JOBS, i, i + 1)));
+        IntStream.range(0, PARTITIONS).forEach(i -> Await.untilAsserted(() -> transferLeader(client, JOBS, i, i + 1)));
         // The messages that were leased through the killed broker return when their leases expire.
         Map<String, String> settings = Map.of(
                 "priority",

@@ -1,5 +1,7 @@
 package io.millrace.cluster;
 
+import static io.millrace.cluster.OperatorCalls.listReassignments;
+import static io.millrace.cluster.OperatorCalls.transferLeader;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -107,7 +109,7 @@ class PartitionRecoveryTest {
                         .contains("would leave only one");
 
                 cluster.startAll(List.of(2));
-                Await.until("the replicas are rebuilt", () -> client.admin().listReassignments(), List::isEmpty);
+                Await.until("the replicas are rebuilt", () -> listReassignments(client), List::isEmpty);
                 admin(cluster, "topic reassign orders:0 --to 1,2");
                 Await.until(
                         "broker 3 has left",
@@ -141,9 +143,9 @@ class PartitionRecoveryTest {
 
             Await.untilAsserted(() -> {
                 assertThat(partitionOf(client, "orders").inSyncReplicas()).hasSize(3);
-                assertThat(client.admin().listReassignments()).isEmpty();
+                assertThat(listReassignments(client)).isEmpty();
             });
-            Await.untilAsserted(() -> client.admin().transferLeader("orders", 0, 1));
+            Await.untilAsserted(() -> transferLeader(client, "orders", 0, 1));
             assertThat(admin(cluster, "consume orders --until-end").lines().distinct())
                     .containsExactly("kept", "new");
             try (Stream<Path> logs = Files.list(cluster.dataOf(1).resolve("replicas"))) {
@@ -179,7 +181,7 @@ class PartitionRecoveryTest {
 
             assertThat(cluster.recoverPartitions()).contains("orders:0 from broker 2");
 
-            Await.until("the replicas are rebuilt", () -> client.admin().listReassignments(), List::isEmpty);
+            Await.until("the replicas are rebuilt", () -> listReassignments(client), List::isEmpty);
             assertThat(admin(cluster, "consume orders --until-end").lines().count())
                     .isEqualTo(600);
         }

@@ -1,5 +1,6 @@
 package io.millrace.cluster;
 
+import static io.millrace.cluster.OperatorCalls.transferLeader;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -329,7 +330,7 @@ class PassivationTest {
         try (MillraceClient client = cluster.client()) {
             for (int leader : List.of(3, 1)) {
                 awaitPassive(BROKERS);
-                client.admin().transferLeader(topic, 0, leader);
+                transferLeader(client, topic, 0, leader);
                 awaitPassive(BROKERS);
                 Await.until(
                         "the new leader is advertised",

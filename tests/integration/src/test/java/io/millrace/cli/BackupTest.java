@@ -1,5 +1,6 @@
 package io.millrace.cli;
 
+import static io.millrace.integration.OperatorCalls.setBrokerConfig;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -47,7 +48,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.OptionalInt;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -491,7 +491,7 @@ class BackupTest {
         try (EmbeddedCluster large = EmbeddedCluster.start(3);
                 MillraceClient client = large.client()) {
             client.admin().createTopic("explicit", 1, 3, Map.of("min.insync.replicas", "3"));
-            client.admin().alterBrokerConfig(OptionalInt.empty(), Map.of("topic.min.insync.replicas", "2"), List.of());
+            setBrokerConfig(client, Map.of("topic.min.insync.replicas", "2"));
             client.admin().createTopic("inherits", 1, 3);
             large.awaitMetadata();
             send(client, record("explicit", "saved"), record("inherits", "saved"));

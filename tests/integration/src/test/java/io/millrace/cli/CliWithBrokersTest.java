@@ -16,6 +16,8 @@ import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.UpgradeFeaturesRequest;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayInputStream;
@@ -76,7 +78,9 @@ class CliWithBrokersTest {
         assertThat(cli("cluster features").out()).startsWith("feature level 6\n");
         assertThat(cliJson("cluster features --json")).isEqualTo(JSON.readTree(get(1, "/api/v1/features")));
         assertThat(cli("cluster features upgrade").out()).isEqualTo("the feature level is already 6\n");
-        assertThatThrownBy(() -> client.admin().upgradeFeatures(7))
+        assertThatThrownBy(() -> client.call(
+                        AdminServiceGrpc.getUpgradeFeaturesMethod(),
+                        UpgradeFeaturesRequest.newBuilder().setFeatureLevel(7).build()))
                 .hasMessageContaining("broker 1 supports levels 4 to 6");
     }
 
@@ -404,8 +408,8 @@ class CliWithBrokersTest {
         }
         assertThat(convention.violations()).isEmpty();
 
-        for (JsonNode topic :
-                List.of(cliJson("topic describe json --json"), JSON.readTree(get(1, "/api/v1/topics/json")))) {
+        for (JsonNode topic : List.of(
+                cliJson("topic describe json --json").path("topic"), JSON.readTree(get(1, "/api/v1/topics/json")))) {
             assertThat(fieldNames(topic)).containsAll(fieldNames(created.path("topic")));
             assertThat(fieldNames(topic.at("/partitions/0")))
                     .containsAll(fieldNames(created.at("/topic/partitions/0")));

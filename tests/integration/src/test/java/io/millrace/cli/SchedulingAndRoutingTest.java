@@ -132,11 +132,11 @@ class SchedulingAndRoutingTest {
         assertThat(scheduler.describe(first, false).deliverAt())
                 .isAfter(Instant.now().plus(Duration.ofDays(6)));
         assertThat(cli(0, "scheduled show " + first, "")).contains("PENDING", "Key: k\nHeader h: 1\nValue: v\n");
-        assertThat(json("scheduled show " + first).path("value").asText()).isEqualTo("v");
+        assertThat(json("scheduled show " + first).at("/record/value").asText()).isEqualTo("v");
 
         cli(0, "scheduled cancel " + first, "");
 
-        assertThat(json("scheduled show " + first).path("state").asText()).isEqualTo("CANCELLED");
+        assertThat(json("scheduled show " + first).path("state").asText()).isEqualTo("SCHEDULED_STATE_CANCELLED");
         assertThat(json("scheduled list pending --limit 2").findValuesAsText("id"))
                 .isEqualTo(ids.subList(1, 3));
     }

@@ -6,9 +6,16 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.StalledWriteListing.StalledWrite;
+import io.millrace.client.common.HostPort;
+import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.ClusterServiceGrpc;
+import io.millrace.protocol.v1.GetHealthRequest;
+import io.millrace.protocol.v1.ListStalledWritesRequest;
+import io.millrace.protocol.v1.SkipStalledWriteRequest;
+import io.millrace.protocol.v1.StalledWrite;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayOutputStream;
@@ -33,7 +40,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(300)
 @Tag("full")
 class StalledWritesTest {
-
     private final EmbeddedCluster cluster = EmbeddedCluster.start(3);
     private final MillraceClient client = cluster.client();
     private final Path configHome;
@@ -77,11 +83,11 @@ class StalledWritesTest {
         assertThat(cli("cluster stalled-writes --json")).contains(letter);
         cli("cluster stalled-writes skip " + letter + " " + awaitStalled("route", "jobs-0@1") + " "
                 + awaitStalled("scheduled-message", second));
-        assertThatThrownBy(() -> client.admin().skipStalledWrite(letter)).hasMessageContaining("no stalled write");
+        assertThatThrownBy(() -> skip(letter)).hasMessageContaining("no stalled write");
 
         String hopeless = awaitStalled("dead-letter", "mails-0@0");
         assertThat(awaitHealth(it -> it.contains("skip " + hopeless))).contains("WRITE_STALLED", "mails-0@0");
-        client.admin().skipStalledWrite(hopeless);
+        skip(hopeless);
 
         cli("topic alter jobs.dlq -s cleanup.policy=delete");
         cluster.startBroker(3);
@@ -97,21 +103,47 @@ class StalledWritesTest {
                 .toList();
     }
 
+    private void skip(String id) {
+        client.call(
+                AdminServiceGrpc.getSkipStalledWriteMethod(),
+                SkipStalledWriteRequest.newBuilder().setId(id).build());
+    }
+
     private String awaitStalled(String kind, String source) {
-        Callable<Optional<StalledWrite>> found = () -> client.admin().listStalledWrites("").writes().stream()
-                .filter(write -> write.kind().equals(kind) && write.source().equals(source))
+        Callable<Optional<StalledWrite>> found = () -> client
+                .call(AdminServiceGrpc.getListStalledWritesMethod(), ListStalledWritesRequest.getDefaultInstance())
+                .getWritesList()
+                .stream()
+                .filter(write ->
+                        write.getKind().equals(kind) && write.getSource().equals(source))
                 .findFirst();
         return Await.until("the " + kind + " of " + source + " is stalled", found, Optional::isPresent)
                 .orElseThrow()
-                .id();
+                .getId();
     }
 
     private String awaitHealth(Predicate<String> condition) {
         var brokers = client.admin().describeCluster().brokers();
         return Await.until(
                 "the health is as expected",
-                () -> client.admin().describeHealth(brokers).toString(),
+                () -> brokers.stream()
+                        .map(broker -> healthOf(broker.address()))
+                        .toList()
+                        .toString(),
                 condition);
+    }
+
+    private String healthOf(HostPort broker) {
+        try {
+            return client.call(
+                            broker,
+                            ClusterServiceGrpc.getGetHealthMethod(),
+                            GetHealthRequest.getDefaultInstance(),
+                            Duration.ofSeconds(4))
+                    .toString();
+        } catch (MillraceException e) {
+            return "no response";
+        }
     }
 
     private List<String> firstTwo(String topic) {

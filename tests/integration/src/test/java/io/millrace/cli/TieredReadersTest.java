@@ -1,5 +1,6 @@
 package io.millrace.cli;
 
+import static io.millrace.integration.OperatorCalls.trace;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -231,10 +232,7 @@ class TieredReadersTest {
     @Test
     @Order(Integer.MAX_VALUE) // The backup loads every topic into the cache.
     void toolsReadAndDescribeTheRemoteLog(@TempDir Path backup) {
-        assertThat(client.admin()
-                        .traceMessage(new TopicPartition("intact", 0), 2)
-                        .summary())
-                .contains("aborted");
+        assertThat(trace(client, "intact", 0, 2).getSummary()).contains("aborted");
         assertThat(httpFetch("intact").statusCode()).isEqualTo(200);
         assertThat(cli("backup create --to " + backup)).contains("30 records");
         assertThat(cli("topic describe intact"))

@@ -1,7 +1,9 @@
 package io.millrace.integration;
 
+import static io.millrace.integration.OperatorCalls.trace;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
@@ -13,13 +15,15 @@ import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.v1.MessageTrace;
+import io.millrace.protocol.v1.TraceMessageRequest;
+import io.millrace.protocol.v1.TraceServiceGrpc;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalInt;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -57,14 +61,15 @@ class CompactedTopicClientTest {
                     seen -> seen.nextOffset() >= END && seen.records().size() <= 2);
             assertThat(fetched.records()).extracting(StoredRecord::offset).containsExactly(1L, 3L);
             assertThat(LongStream.range(0, END))
-                    .map(offset -> client.admin()
-                            .traceMessage(reader.partition(), offset)
-                            .status())
+                    .map(offset -> trace(client, TOPIC, 0, offset).getStatus().name())
                     .containsExactly("COMPACTED", "FOUND", "COMPACTED", "FOUND", "COMPACTED");
-            assertThat(client.admin()
-                            .traceKey(TOPIC, OptionalInt.empty(), Bytes.utf8("x"))
-                            .status())
-                    .isEqualTo("KEY_NOT_FOUND");
+            var byKey = TraceMessageRequest.newBuilder()
+                    .setTopic(TOPIC)
+                    .setKey(ByteString.copyFromUtf8("x"))
+                    .build();
+            assertThat(client.call(TraceServiceGrpc.getTraceMessageMethod(), byKey)
+                            .getStatus())
+                    .isEqualTo(MessageTrace.Status.KEY_NOT_FOUND);
 
             try (Consumer consumer =
                     client.newConsumer(ConsumerSettings.DEFAULT.withGroup(GroupSettings.of("readers")))) {
@@ -75,8 +80,7 @@ class CompactedTopicClientTest {
                     consumer.poll(Duration.ofMillis(50)).forEach(record -> offsets.add(record.offset()));
                 }
                 assertThat(offsets).containsExactly(1L, 3L);
-                assertThat(client.admin().traceMessage(reader.partition(), 1).consumerGroups())
-                        .hasSize(1);
+                assertThat(trace(client, TOPIC, 0, 1).getConsumerGroupsList()).hasSize(1);
                 consumer.commitSync();
                 assertThat(consumer.committed(List.of(reader.partition())).values())
                         .singleElement()

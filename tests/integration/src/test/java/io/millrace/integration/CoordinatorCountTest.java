@@ -15,6 +15,8 @@ import io.millrace.node.config.SettingsLoader;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.v1.ListTransactionsRequest;
+import io.millrace.protocol.v1.TransactionServiceGrpc;
 import io.millrace.testing.Await;
 import io.millrace.testing.ClusterLayout;
 import java.io.IOException;
@@ -67,7 +69,11 @@ class CoordinatorCountTest {
         try (MillraceClient client = clientOf(2)) {
             NAMES.forEach(name -> checkState(client, name));
             assertThat(client.admin().listGroups()).hasSameSizeAs(NAMES);
-            assertThat(client.admin().listTransactions()).hasSameSizeAs(NAMES);
+            assertThat(client.call(
+                                    TransactionServiceGrpc.getListTransactionsMethod(),
+                                    ListTransactionsRequest.getDefaultInstance())
+                            .getTransactionsList())
+                    .hasSameSizeAs(NAMES);
             assertThat(client.queueAdmin().listGroups()).hasSameSizeAs(NAMES);
 
             assertThat(List.of(TopicName.GROUPS, TopicName.TRANSACTIONS, TopicName.SCHEDULER))

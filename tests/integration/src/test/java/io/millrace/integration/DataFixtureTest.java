@@ -5,9 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.io.MoreFiles;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.RecoveryPlan;
 import io.millrace.client.admin.TopicChange;
-import io.millrace.client.admin.TransactionDescription;
 import io.millrace.client.admin.recovery.StandbyAdmin.SealTarget;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
@@ -30,6 +28,13 @@ import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.QuotaEntity;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.ClusterRole.Kind;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.DescribeFeaturesRequest;
+import io.millrace.protocol.v1.ListTransactionsRequest;
+import io.millrace.protocol.v1.RecoverPartitionsRequest;
+import io.millrace.protocol.v1.RecoveryAction;
+import io.millrace.protocol.v1.TransactionDescription;
+import io.millrace.protocol.v1.TransactionServiceGrpc;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.StoppedClusters;
@@ -108,8 +113,7 @@ class DataFixtureTest {
             unzip(storeFixture(name), store);
             cluster.startBroker(1);
 
-            assertThat(nameOf(client.admin().describeFeatures().level()))
-                    .isEqualTo(name.equals(UPGRADED) ? nameOf(4) : name);
+            assertThat(nameOf(featureLevel(client))).isEqualTo(name.equals(UPGRADED) ? nameOf(4) : name);
             checkRecords(client);
             checkGroups(client);
             checkScheduledMessage(client);
@@ -123,7 +127,7 @@ class DataFixtureTest {
             checkRoleAndSeal(client);
             checkTiering(client);
             checkQuotas(client, name);
-            if (client.admin().describeFeatures().level() >= 5) {
+            if (featureLevel(client) >= 5) {
                 assertThat(read(client, "recovered", RECOVERED_OFFSET + 1)).containsExactly(RECOVERED_OFFSET + ":kept");
                 assertThat(client.admin().describeTopic("orders").owner()).hasValue(OWNER);
             }
@@ -183,7 +187,7 @@ class DataFixtureTest {
                     new QuotaEntity("User:alice", ""),
                     new Quota(OptionalLong.empty(), OptionalLong.empty(), OptionalInt.of(5)));
         }
-        if (client.admin().describeFeatures().level() >= 5) {
+        if (featureLevel(client) >= 5) {
             expected.put(OWNER_ENTITY, ONE_GIB);
         }
         assertThat(client.security().listAllQuotas()).isEqualTo(expected);
@@ -210,8 +214,11 @@ class DataFixtureTest {
         assertThat(first.headers()).containsExactly(new Header("origin", Bytes.utf8("fixture")));
         assertThat(read(client, "table", 3)).containsExactly("0:kept", "2:latest");
         assertThat(read(client, "payments", 4)).containsExactly("2:committed");
-        assertThat(client.admin().listTransactions())
-                .extracting(TransactionDescription::transactionalId)
+        assertThat(client.call(
+                                TransactionServiceGrpc.getListTransactionsMethod(),
+                                ListTransactionsRequest.getDefaultInstance())
+                        .getTransactionsList())
+                .extracting(TransactionDescription::getTransactionalId)
                 .containsExactly("payer");
     }
 
@@ -253,7 +260,6 @@ class DataFixtureTest {
         settings.put(STORE_URL, store.toUri().toString());
         try (EmbeddedCluster cluster = EmbeddedCluster.start(1, settings);
                 MillraceClient client = cluster.client()) {
-
             for (String topic : List.of("orders", "routed", "payments", "reminders")) {
                 client.admin().createTopic(topic, 1, 1);
             }
@@ -315,16 +321,15 @@ class DataFixtureTest {
                 MoreFiles.deleteRecursively(replicas.iterator().next());
             }
             cluster.startBroker(1);
-            var partitions = List.of(new TopicPartition("recovered", 0));
-            var options = new RecoveryPlan.Options(false, true, GAP_END);
+            var request =
+                    RecoverPartitionsRequest.newBuilder().setAllowEmpty(true).setOffsetGap(GAP_END);
+            request.addPartitionsBuilder().setTopic("recovered");
             Await.until(
                     "the partition is recovered",
-                    () ->
-                            client
-                                    .admin()
-                                    .recoverPartitions(client.admin().planRecovery(partitions, options), options)
-                                    .stream()
-                                    .anyMatch(RecoveryPlan::isRecovered));
+                    () -> client.call(AdminServiceGrpc.getRecoverPartitionsMethod(), request.build())
+                                    .getPartitions(0)
+                                    .getAction()
+                            == RecoveryAction.RECOVERY_ACTION_EMPTY);
             producer.sendSync(record("recovered", "k", "kept"));
         }
     }
@@ -481,5 +486,10 @@ class DataFixtureTest {
                 Files.copy(in, file);
             }
         }
+    }
+
+    private static int featureLevel(MillraceClient client) {
+        return client.call(AdminServiceGrpc.getDescribeFeaturesMethod(), DescribeFeaturesRequest.getDefaultInstance())
+                .getFeatureLevel();
     }
 }

@@ -1,12 +1,12 @@
 package io.millrace.integration;
 
+import static io.millrace.integration.OperatorCalls.listReassignments;
+import static io.millrace.integration.OperatorCalls.setBrokerConfig;
+import static io.millrace.integration.OperatorCalls.transferLeader;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.BrokerListing;
-import io.millrace.client.admin.LeaderRebalancePlan;
-import io.millrace.client.admin.ReplicaRebalancePlan;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.admin.TopicDescription.PartitionDescription;
 import io.millrace.client.common.ErrorCode;
@@ -16,14 +16,22 @@ import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
 import io.millrace.client.producer.RecordMetadata;
 import io.millrace.protocol.Bytes;
-import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.BrokerState;
+import io.millrace.protocol.v1.DrainBrokerRequest;
+import io.millrace.protocol.v1.ListBrokersRequest;
+import io.millrace.protocol.v1.ReassignPartitionsRequest;
+import io.millrace.protocol.v1.RebalanceLeadersRequest;
+import io.millrace.protocol.v1.RebalanceLeadersResponse;
+import io.millrace.protocol.v1.RebalanceReplicasRequest;
+import io.millrace.protocol.v1.RebalanceReplicasResponse;
+import io.millrace.protocol.v1.TopicReplication;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
@@ -131,17 +139,17 @@ class LeaderBalanceTest {
                 MillraceClient client = cluster.client()) {
             client.admin().createTopic(TOPIC, PARTITIONS, 3);
             for (int partition = 0; partition < PARTITIONS; partition++) {
-                client.admin().transferLeader(TOPIC, partition, 1);
+                transferLeader(client, TOPIC, partition, 1);
             }
             assertThat(awaitLeaders(client, counts -> counts.getOrDefault(1, 0) == PARTITIONS))
                     .containsEntry(3, 0);
-            client.admin().transferLeader(TOPIC, 0, 1); // broker 1 is already the leader
+            transferLeader(client, TOPIC, 0, 1); // broker 1 is already the leader
 
-            LeaderRebalancePlan plan = awaitPlan(client);
-            assertThat(plan.transfers()).hasSize(8).allMatch(move -> move.from() == 1);
-            assertThat(plan.brokers()).hasSize(3).allMatch(load -> Math.abs(load.after() - 1) < 0.01);
+            RebalanceLeadersResponse plan = awaitPlan(client);
+            assertThat(plan.getMovesList()).hasSize(8).allMatch(move -> move.getFrom() == 1);
+            assertThat(plan.getBrokersList()).hasSize(3).allMatch(load -> Math.abs(load.getAfter() - 1) < 0.01);
             assertThat(leader(client, 0)).hasValue(1);
-            client.admin().rebalanceLeaders(false);
+            client.call(AdminServiceGrpc.getRebalanceLeadersMethod(), RebalanceLeadersRequest.getDefaultInstance());
             var unused = awaitLeaders(client, LeaderBalanceTest::areBalanced);
 
             client.admin().createTopic("lonely", 1, 1);
@@ -165,9 +173,13 @@ class LeaderBalanceTest {
     }
 
     private static void checkReplicationFactorIncrease(MillraceClient client) {
-        assertThat(client.admin()
-                        .setReplicationFactor("narrow", 2, false, false)
-                        .reassignments())
+        var twoReplicas = TopicReplication.newBuilder().setTopic("narrow").setReplicationFactor(2);
+        assertThat(client.call(
+                                AdminServiceGrpc.getReassignPartitionsMethod(),
+                                ReassignPartitionsRequest.newBuilder()
+                                        .setTopic(twoReplicas)
+                                        .build())
+                        .getMovesList())
                 .hasSize(6);
         TopicDescription topic = Await.until(
                 "each partition has two replicas",
@@ -179,57 +191,82 @@ class LeaderBalanceTest {
 
     /** At the lowest throttle, moving the replicas takes several seconds. */
     private static void checkDrainTransfersLeadershipFirst(MillraceClient client) {
-        client.admin().alterBrokerConfig(OptionalInt.empty(), Map.of("reassignment.throttle", "1 MiB"), List.of());
+        setBrokerConfig(client, Map.of("reassignment.throttle", "1 MiB"));
         try (Producer producer = client.newProducer()) {
             for (int i = 0; i < 24_000; i++) {
                 ProducerRecord record = ProducerRecord.of("narrow", Bytes.wrap(new byte[1_000]));
                 CompletableFuture<RecordMetadata> unused = producer.send(record.withPartition(i % 6));
             }
         }
-        int replicas = client.admin().listBrokers().get(0).replicas();
-        assertThat(client.admin().drainBroker(1, false).reassignments()).hasSize(replicas);
-        BrokerListing drained = Await.until(
-                "broker 1 leads nothing", () -> client.admin().listBrokers().get(0), broker -> broker.leaders() == 0);
-        assertThat(drained.replicas()).isEqualTo(replicas);
+        int replicas = firstBroker(client).getReplicas();
+        assertThat(client.call(
+                                AdminServiceGrpc.getDrainBrokerMethod(),
+                                DrainBrokerRequest.newBuilder().setBrokerId(1).build())
+                        .getMovesList())
+                .hasSize(replicas);
+        BrokerState drained =
+                Await.until("broker 1 leads nothing", () -> firstBroker(client), broker -> broker.getLeaders() == 0);
+        assertThat(drained.getReplicas()).isEqualTo(replicas);
+    }
+
+    private static BrokerState firstBroker(MillraceClient client) {
+        return client.call(AdminServiceGrpc.getListBrokersMethod(), ListBrokersRequest.getDefaultInstance())
+                .getBrokers(0);
     }
 
     private static void checkReplicaRebalance(MillraceClient client) {
         client.admin().createTopic("narrow", 6, 1);
-        Map<TopicPartition, List<Integer>> toOne = new HashMap<>();
+        var toOne = ReassignPartitionsRequest.newBuilder();
         for (int partition = 0; partition < 6; partition++) {
-            toOne.put(new TopicPartition("narrow", partition), List.of(1));
+            toOne.addPartitionsBuilder()
+                    .setTopic("narrow")
+                    .setPartition(partition)
+                    .addBrokers(1);
         }
-        var unused = client.admin().reassignPartitions(toOne, false);
-        ReplicaRebalancePlan plan =
-                awaitPlan(client, current -> current.reassignments().size() == 4);
-        assertThat(plan.reassignments()).allMatch(move -> move.from().contains(1));
-        assertThat(plan.recommended()).isTrue();
+        client.call(AdminServiceGrpc.getReassignPartitionsMethod(), toOne.build());
+        RebalanceReplicasResponse plan =
+                awaitPlan(client, current -> current.getMovesList().size() == 4);
+        assertThat(plan.getMovesList()).allMatch(move -> move.getFromList().contains(1));
+        assertThat(plan.getRecommended()).isTrue();
 
-        assertThat(client.admin().rebalanceReplicas(false).reassignments()).hasSize(4);
-        ReplicaRebalancePlan even = awaitPlan(
+        assertThat(client.call(
+                                AdminServiceGrpc.getRebalanceReplicasMethod(),
+                                RebalanceReplicasRequest.getDefaultInstance())
+                        .getMovesList())
+                .hasSize(4);
+        RebalanceReplicasResponse even = awaitPlan(
                 client,
-                current -> current.reassignments().isEmpty()
-                        && client.admin().listReassignments().isEmpty());
-        assertThat(even.brokers())
-                .extracting(load -> load.before().replicas())
+                current -> current.getMovesList().isEmpty()
+                        && listReassignments(client).isEmpty());
+        assertThat(even.getBrokersList())
+                .extracting(load -> load.getBefore().getReplicas())
                 .allMatch(replicas -> replicas >= PARTITIONS + 2 && replicas <= PARTITIONS + 3);
     }
 
-    private static ReplicaRebalancePlan awaitPlan(MillraceClient client, Predicate<ReplicaRebalancePlan> condition) {
-        return Await.until("the plan is as expected", () -> client.admin().rebalanceReplicas(true), condition);
+    private static RebalanceReplicasResponse awaitPlan(
+            MillraceClient client, Predicate<RebalanceReplicasResponse> condition) {
+        return Await.until(
+                "the plan is as expected",
+                () -> client.call(
+                        AdminServiceGrpc.getRebalanceReplicasMethod(),
+                        RebalanceReplicasRequest.newBuilder().setDryRun(true).build()),
+                condition);
     }
 
     /** Waits for a plan that reflects the current leaders, which the controller learns from the brokers' reports. */
-    private static LeaderRebalancePlan awaitPlan(MillraceClient client) {
+    private static RebalanceLeadersResponse awaitPlan(MillraceClient client) {
         return Await.until(
                 "the plan shows the load of broker 1",
-                () -> client.admin().rebalanceLeaders(true),
-                plan -> plan.brokers().stream().anyMatch(load -> load.brokerId() == 1 && load.before() > 2.9));
+                () -> client.call(
+                        AdminServiceGrpc.getRebalanceLeadersMethod(),
+                        RebalanceLeadersRequest.newBuilder().setDryRun(true).build()),
+                plan -> plan.getBrokersList().stream()
+                        .anyMatch(load -> load.getBrokerId() == 1 && load.getBefore() > 2.9));
     }
 
     private static void assertTransferFails(
             MillraceClient client, String topic, int partition, int broker, ErrorCode reason) {
-        assertThatThrownBy(() -> client.admin().transferLeader(topic, partition, broker))
+        assertThatThrownBy(() -> transferLeader(client, topic, partition, broker))
                 .isInstanceOfSatisfying(
                         MillraceException.class, e -> assertThat(e.errorCode()).isEqualTo(reason));
     }

@@ -23,6 +23,8 @@ import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.ListBrokersRequest;
 import io.millrace.testing.Await;
 import io.millrace.testing.ClusterLayout;
 import io.millrace.testing.Ports;
@@ -205,7 +207,9 @@ class NamedListenersTest {
             assertThat(client.security().identity())
                     .isEqualTo(new SecurityAdmin.Identity(Principal.ANONYMOUS, "anonymous", false));
             assertFails(() -> client.admin().describeTopic("private"), ErrorCode.NOT_AUTHORIZED);
-            assertFails(client.admin()::listBrokers, ErrorCode.NOT_AUTHORIZED);
+            assertFails(
+                    () -> client.call(AdminServiceGrpc.getListBrokersMethod(), ListBrokersRequest.getDefaultInstance()),
+                    ErrorCode.NOT_AUTHORIZED);
             assertThat(client.admin().describeCluster().brokers())
                     .allMatch(broker -> broker.listeners().isEmpty());
             assertThat(client.routes().create("copy", "public", "copy", "false").owner())

@@ -1,5 +1,7 @@
 package io.millrace.integration;
 
+import static io.millrace.integration.OperatorCalls.listReassignments;
+import static io.millrace.integration.OperatorCalls.trace;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -14,9 +16,10 @@ import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.scheduler.HalfMessageProducer;
 import io.millrace.protocol.Bytes;
-import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.ReassignPartitionsRequest;
 import io.millrace.schema.WireFormat;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
@@ -24,7 +27,6 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -222,16 +224,18 @@ class SchemaRecordsTest {
         ProducerRecord uncached = ProducerRecord.of("uncached", amount(create("uncached", PAYLOAD), 1));
 
         // Without the brokers 4 and 5, only the registry lacks a quorum.
-        Map<TopicPartition, List<Integer>> replicas = new HashMap<>();
-        replicas.put(new TopicPartition("__schemas", 0), List.of(3, 4, 5));
+        var replicas = ReassignPartitionsRequest.newBuilder();
+        replicas.addPartitionsBuilder().setTopic("__schemas").addAllBrokers(List.of(3, 4, 5));
         for (String topic : List.of("__routes", "__shares")) {
             IntStream.range(0, client.admin().describeTopic(topic).partitions().size())
-                    .forEach(partition -> replicas.put(new TopicPartition(topic, partition), List.of(1, 2, 3)));
+                    .forEach(partition -> replicas.addPartitionsBuilder()
+                            .setTopic(topic)
+                            .setPartition(partition)
+                            .addAllBrokers(List.of(1, 2, 3)));
         }
-        client.admin().reassignPartitions(replicas, false);
+        client.call(AdminServiceGrpc.getReassignPartitionsMethod(), replicas.build());
         Await.until(
-                "the reassignment is complete",
-                () -> client.admin().listReassignments().isEmpty());
+                "the reassignment is complete", () -> listReassignments(client).isEmpty());
         try (Producer producer = client.newProducer();
                 QueueConsumer queue = client.queue("workers", "source")) {
             // The broker that receives a write caches its schema. The first write can go through any broker, and its
@@ -284,10 +288,7 @@ class SchemaRecordsTest {
         assertThat(queue.receive(10, Duration.ofSeconds(30)))
                 .map(it -> it.record().value())
                 .containsExactly(amount(id, 20));
-        assertThat(client.admin()
-                        .traceMessage(new TopicPartition("source", 0), 1_100)
-                        .toString())
-                .contains("filter excludes");
+        assertThat(trace(client, "source", 0, 1_100).toString()).contains("filter excludes");
     }
 
     private static @Nullable Bytes first(String topic, String filter) {

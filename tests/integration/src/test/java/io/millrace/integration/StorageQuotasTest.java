@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
-import io.millrace.client.admin.BrokerHealth;
 import io.millrace.client.admin.NewTopic;
 import io.millrace.client.admin.TopicChange;
 import io.millrace.client.admin.UsageReport;
@@ -27,6 +26,9 @@ import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.ClusterServiceGrpc;
+import io.millrace.protocol.v1.GetHealthRequest;
+import io.millrace.protocol.v1.Problem;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.time.Duration;
@@ -220,14 +222,18 @@ class StorageQuotasTest {
 
     private void awaitRefusalOnAllBrokers() {
         var brokers = admin.admin().describeCluster().brokers();
-        Await.untilAsserted(
-                () -> assertThat(admin.admin().describeHealth(brokers).values())
-                        .hasSize(3)
-                        .allSatisfy(health -> assertThat(health.problems())
-                                .filteredOn(problem -> problem.name().equals("STORAGE_QUOTA_LOW"))
-                                .flatExtracting(BrokerHealth.Problem::affected)
-                                .anyMatch(it -> it.subject().equals(user.toString())
-                                        && it.detail().endsWith("fail"))));
+        Await.untilAsserted(() -> assertThat(brokers)
+                .hasSize(3)
+                .map(broker -> admin.call(
+                        broker.address(),
+                        ClusterServiceGrpc.getGetHealthMethod(),
+                        GetHealthRequest.getDefaultInstance(),
+                        Duration.ofSeconds(4)))
+                .allSatisfy(health -> assertThat(health.getProblemsList())
+                        .filteredOn(problem -> problem.getName().equals("STORAGE_QUOTA_LOW"))
+                        .flatExtracting(Problem::getAffectedList)
+                        .anyMatch(it -> it.getSubject().equals(user.toString())
+                                && it.getDetail().endsWith("fail"))));
     }
 
     private long storedBytes() {

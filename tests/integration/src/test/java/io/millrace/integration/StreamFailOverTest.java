@@ -1,5 +1,6 @@
 package io.millrace.integration;
 
+import static io.millrace.integration.OperatorCalls.transferLeader;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -102,7 +103,7 @@ class StreamFailOverTest {
                     Stream second = new Stream(addresses.get(1), 0)) {
                 for (int leader : new int[] {2, 3, 1, 2, 1}) {
                     written = write(producer, written);
-                    client.admin().transferLeader(TOPIC, 0, leader);
+                    transferLeader(client, TOPIC, 0, leader);
                     written = write(producer, written);
                     producer.flush();
                     first.readTo(written);

@@ -8,12 +8,13 @@ import io.millrace.broker.offline.OfflineTools;
 import io.millrace.cli.MillraceCli;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.TopicRestore;
 import io.millrace.client.admin.schema.SchemaSource;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.RestoreTopicRequest;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayOutputStream;
@@ -141,7 +142,7 @@ class TieredRestoreTest {
         }
         Path collectedLast = Path.of(URI.create(urlOf(from, "unused")));
 
-        to.admin().restoreTopic(new TopicRestore(store, "moved"));
+        restore(to, store, "moved");
         from.admin().deleteTopic("moved");
         from.admin().deleteTopic("unused");
         Await.until(collectedLast + " is deleted", () -> Files.notExists(collectedLast));
@@ -182,8 +183,7 @@ class TieredRestoreTest {
         assertThat(cli(target, "consume payments --until-end")).contains("{\"amount\":{\"cents\":5}}");
         assertThat(cli(target, "consume payments --until-end --format key-value"))
                 .startsWith("true");
-        assertThatThrownBy(() -> to.admin().restoreTopic(new TopicRestore(store, "clashes")))
-                .hasMessageContaining("need schema " + taken);
+        assertThatThrownBy(() -> restore(to, store, "clashes")).hasMessageContaining("need schema " + taken);
         assertThat(to.admin().listTopics(false)).noneMatch(topic -> topic.name().equals("clashes"));
     }
 
@@ -206,14 +206,12 @@ class TieredRestoreTest {
     @Test
     void sourceMustBeOneTopicOfAnotherClusterInTheStore() throws IOException {
         for (String url : List.of(store + "2", store + "/../store", store + "/%2e%2e", "s3://key:secret@bucket")) {
-            assertThatThrownBy(() -> to.admin().restoreTopic(new TopicRestore(url, "orders")))
+            assertThatThrownBy(() -> restore(to, url, "orders"))
                     .hasMessageContaining("must be the brokers' object store")
                     .hasMessageNotContaining("secret");
         }
-        assertThatThrownBy(() -> from.admin().restoreTopic(new TopicRestore(store, "orders")))
-                .hasMessageContaining("belongs to this cluster");
-        assertThatThrownBy(() -> to.admin().restoreTopic(new TopicRestore(store, "unknown")))
-                .hasMessageContaining("no such topic");
+        assertThatThrownBy(() -> restore(from, store, "orders")).hasMessageContaining("belongs to this cluster");
+        assertThatThrownBy(() -> restore(to, store, "unknown")).hasMessageContaining("no such topic");
 
         String copy = "/twice/1-" + new UUID(0, 0);
         for (String cluster : List.of("one", "two")) {
@@ -222,7 +220,7 @@ class TieredRestoreTest {
                 Files.copy(files.findFirst().orElseThrow(), manifests.resolve("1-1"));
             }
         }
-        assertThatThrownBy(() -> to.admin().restoreTopic(new TopicRestore(store, "twice")))
+        assertThatThrownBy(() -> restore(to, store, "twice"))
                 .hasMessageContainingAll(store + "/one" + copy, store + "/two" + copy);
         assertThat(cli(target, "topic restore --as partial --from " + store + "/one"))
                 .contains("partitions [0] have no manifest");
@@ -230,10 +228,15 @@ class TieredRestoreTest {
 
     @Test
     void copiesOfARestoredTopicDoNotGetItsSource(@TempDir Path backup) throws Exception {
-        Map<String, String> configs = to.admin()
-                .restoreTopic(new TopicRestore(urlOf(from, "orders"), "", "copied", 1, Map.of()))
-                .topic()
-                .configs();
+        Map<String, String> configs = to.call(
+                        AdminServiceGrpc.getRestoreTopicMethod(),
+                        RestoreTopicRequest.newBuilder()
+                                .setSourceUrl(urlOf(from, "orders"))
+                                .setName("copied")
+                                .setReplicationFactor(1)
+                                .build())
+                .getTopic()
+                .getSettingsMap();
         assertThatThrownBy(() -> to.admin().createTopic("forged", 1, 1, configs))
                 .hasMessageContaining("remote.restore.source is set only by");
         try (AdminClient kafka = AdminClient.create(Map.of("bootstrap.servers", target.bootstrap()))) {
@@ -356,5 +359,14 @@ class TieredRestoreTest {
                 .as("%s", out)
                 .isZero();
         return out.toString(UTF_8);
+    }
+
+    private static void restore(MillraceClient client, String url, String topic) {
+        client.call(
+                AdminServiceGrpc.getRestoreTopicMethod(),
+                RestoreTopicRequest.newBuilder()
+                        .setSourceUrl(url)
+                        .setSourceTopic(topic)
+                        .build());
     }
 }

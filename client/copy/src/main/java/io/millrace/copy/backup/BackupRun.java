@@ -5,7 +5,6 @@ import static io.millrace.copy.CopyException.refuseIf;
 import com.google.common.collect.Lists;
 import com.google.protobuf.MessageLite;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.TransactionDescription;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.CopyListener;
 import io.millrace.copy.Tasks;
@@ -27,10 +26,14 @@ import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.protocol.v1.Checkpoint.Log;
 import io.millrace.protocol.v1.Checkpoint.Topic;
 import io.millrace.protocol.v1.CreateAclsRequest;
+import io.millrace.protocol.v1.ListTransactionsRequest;
 import io.millrace.protocol.v1.ScheduledBackup;
 import io.millrace.protocol.v1.StandbyRole;
 import io.millrace.protocol.v1.StateEntry;
 import io.millrace.protocol.v1.StateItem;
+import io.millrace.protocol.v1.TransactionDescription;
+import io.millrace.protocol.v1.TransactionServiceGrpc;
+import io.millrace.protocol.v1.TransactionState;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -261,9 +264,12 @@ public final class BackupRun {
     }
 
     private Set<String> committingIds() {
-        return client.admin().listTransactions().stream()
-                .filter(it -> it.state() == TransactionDescription.State.PREPARE_COMMIT)
-                .map(TransactionDescription::transactionalId)
+        return client
+                .call(TransactionServiceGrpc.getListTransactionsMethod(), ListTransactionsRequest.getDefaultInstance())
+                .getTransactionsList()
+                .stream()
+                .filter(it -> it.getState() == TransactionState.TRANSACTION_STATE_PREPARE_COMMIT)
+                .map(TransactionDescription::getTransactionalId)
                 .collect(Collectors.toCollection(TreeSet::new));
     }
 

@@ -23,6 +23,10 @@ import io.millrace.protocol.protobuf.QuotaConversions;
 import io.millrace.protocol.protobuf.StandbyConversions;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.v1.AclBinding;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.AlterBrokerConfigRequest;
+import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
+import io.millrace.protocol.v1.ListBrokersRequest;
 import io.millrace.protocol.v1.ScheduledState;
 import io.millrace.protocol.v1.StateEntry;
 import java.io.IOException;
@@ -33,7 +37,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -181,8 +184,11 @@ public final class RestoreRun {
             throws IOException {
         StoredFile state = point.state();
         Map<String, String> addedDefaults = planDefaults(topics, point);
-        int brokers = (int) admin.listBrokers().stream()
-                .filter(broker -> !broker.draining())
+        int brokers = (int) client
+                .call(AdminServiceGrpc.getListBrokersMethod(), ListBrokersRequest.getDefaultInstance())
+                .getBrokersList()
+                .stream()
+                .filter(broker -> !broker.getDraining())
                 .count();
         forEachEntry(state, this::importDenyRules);
         if (schemas != null) {
@@ -202,7 +208,8 @@ public final class RestoreRun {
         // Set the defaults after creating the topics, because the broker turns some defaults into overrides of each
         // topic that is created later.
         if (!addedDefaults.isEmpty()) {
-            admin.alterBrokerConfig(OptionalInt.empty(), addedDefaults, List.of());
+            var request = AlterBrokerConfigRequest.newBuilder().putAllSettings(addedDefaults);
+            client.call(AdminServiceGrpc.getAlterBrokerConfigMethod(), request.build());
         }
         for (SavedTopic topic : topics) {
             if (!hasFailed(topic.name())) {
@@ -562,9 +569,10 @@ public final class RestoreRun {
     }
 
     private boolean isLimited(String brokerSetting) {
-        return admin.describeBrokerConfig(OptionalInt.empty()).settings().stream()
-                .noneMatch(it -> it.key().equals("millrace." + brokerSetting)
-                        && it.value().equals("unlimited"));
+        var request = DescribeBrokerConfigRequest.getDefaultInstance();
+        return client.call(AdminServiceGrpc.getDescribeBrokerConfigMethod(), request).getSettingsList().stream()
+                .noneMatch(it -> it.getKey().equals("millrace." + brokerSetting)
+                        && it.getValue().equals("unlimited"));
     }
 
     private void forEachEntry(StoredFile state, Consumer<StateEntry> action) throws IOException {

@@ -12,6 +12,8 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.copy.Tasks;
 import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.Checkpoint.Topic;
 import java.time.Duration;
 import java.util.HashMap;
@@ -19,7 +21,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -160,7 +161,12 @@ public final class TopicCopier {
                 new ChangeKey("the cluster", false),
                 wanted,
                 current,
-                (changed, reset) -> admin.alterBrokerConfig(OptionalInt.empty(), changed, reset));
+                (changed, reset) -> client.call(
+                        AdminServiceGrpc.getAlterBrokerConfigMethod(),
+                        AlterBrokerConfigRequest.newBuilder()
+                                .putAllSettings(changed)
+                                .addAllResetSettings(reset)
+                                .build()));
     }
 
     private void reconcile(

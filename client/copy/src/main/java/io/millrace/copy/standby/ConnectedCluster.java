@@ -3,7 +3,6 @@ package io.millrace.copy.standby;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.TopicDescription;
-import io.millrace.client.admin.TransactionDescription;
 import io.millrace.client.admin.recovery.BackupAdmin.LogBounds;
 import io.millrace.client.admin.recovery.StandbyAdmin.SealTarget;
 import io.millrace.client.admin.recovery.StandbyAdmin.Status;
@@ -19,6 +18,13 @@ import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.protobuf.StandbyConversions;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.DescribeFeaturesRequest;
+import io.millrace.protocol.v1.ForceAbortTransactionRequest;
+import io.millrace.protocol.v1.ListTransactionsRequest;
+import io.millrace.protocol.v1.TransactionDescription;
+import io.millrace.protocol.v1.TransactionServiceGrpc;
+import io.millrace.protocol.v1.TransactionState;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -115,10 +121,12 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
             // Also wait for commits in progress. A commit may have written its markers to all partitions, but not yet
             // have made its consumer offsets visible in the groups.
             boolean isCommitting = false;
-            for (TransactionDescription transaction : client.admin().listTransactions()) {
-                isCommitting |= transaction.state() == TransactionDescription.State.PREPARE_COMMIT;
-                if (transaction.state() == TransactionDescription.State.ONGOING && !open.isEmpty()) {
-                    abort(transaction.transactionalId());
+            var listed = client.call(
+                    TransactionServiceGrpc.getListTransactionsMethod(), ListTransactionsRequest.getDefaultInstance());
+            for (TransactionDescription transaction : listed.getTransactionsList()) {
+                isCommitting |= transaction.getState() == TransactionState.TRANSACTION_STATE_PREPARE_COMMIT;
+                if (transaction.getState() == TransactionState.TRANSACTION_STATE_ONGOING && !open.isEmpty()) {
+                    abort(transaction.getTransactionalId());
                 }
             }
             if (open.isEmpty() && !isCommitting) {
@@ -136,7 +144,8 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
 
     private void abort(String transactionalId) {
         try {
-            client.admin().abortTransaction(transactionalId);
+            var request = ForceAbortTransactionRequest.newBuilder().setTransactionalId(transactionalId);
+            client.call(TransactionServiceGrpc.getForceAbortTransactionMethod(), request.build());
         } catch (MillraceException e) {
             if (e.errorCode() != ErrorCode.INVALID_TRANSACTION_STATE) { // Its producer has just ended it.
                 throw e;
@@ -191,7 +200,10 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
     }
 
     boolean supportsCheckpoints() {
-        return client.admin().describeFeatures().level() >= CHECKPOINT_LEVEL;
+        var request = DescribeFeaturesRequest.getDefaultInstance();
+        return client.call(AdminServiceGrpc.getDescribeFeaturesMethod(), request)
+                        .getFeatureLevel()
+                >= CHECKPOINT_LEVEL;
     }
 
     @Override

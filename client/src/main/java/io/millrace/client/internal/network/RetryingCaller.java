@@ -7,11 +7,16 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.RetryPolicy;
 import io.millrace.client.internal.network.MetadataCache.LeaderHint;
 import io.millrace.client.internal.util.Timers;
+import io.millrace.protocol.v1.AlterTopicResponse;
 import io.millrace.protocol.v1.ClusterServiceGrpc;
+import io.millrace.protocol.v1.CreateTopicResponse;
+import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.GetMetadataRequest;
 import io.millrace.protocol.v1.GetMetadataResponse;
 import io.millrace.protocol.v1.ProduceResponse;
+import io.millrace.protocol.v1.RestoreTopicResponse;
+import io.millrace.protocol.v1.TransferLeaderRequest;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -172,11 +177,32 @@ public final class RetryingCaller implements AutoCloseable {
     }
 
     /**
-     * Sends a request to any broker. The method's {@code idempotency_level} decides whether the request is repeated after
-     * an unknown outcome.
+     * Sends a request to any broker. The method's {@code idempotency_level} decides whether the request is repeated
+     * after an unknown outcome. The metadata cache reflects a change to a topic before the future completes.
      */
     public <ReqT, RespT> CompletableFuture<RespT> send(MethodDescriptor<ReqT, RespT> method, ReqT message) {
-        return method.isSafe() ? read(method, message) : change(method, message, method.isIdempotent());
+        if (method.isSafe()) {
+            return read(method, message);
+        }
+        return change(method, message, method.isIdempotent()).thenApply(response -> {
+            updateTopic(message, response);
+            return response;
+        });
+    }
+
+    /** Applies this client's own change to the cache, so that its next request does not use outdated metadata. */
+    private void updateTopic(Object request, Object response) {
+        if (response instanceof CreateTopicResponse created) {
+            metadata.merge(created.getTopic());
+        } else if (response instanceof AlterTopicResponse altered) {
+            metadata.merge(altered.getTopic());
+        } else if (response instanceof RestoreTopicResponse restored) {
+            metadata.merge(restored.getTopic());
+        } else if (request instanceof DeleteTopicRequest deleted) {
+            metadata.forget(deleted.getName());
+        } else if (request instanceof TransferLeaderRequest transferred) {
+            metadata.forget(transferred.getTopic());
+        }
     }
 
     /** Sends a read-only request to any broker, with retries and the client's default timeouts. */

@@ -41,7 +41,7 @@ public final class DefaultQueueAdmin implements QueueAdmin {
 
     @Override
     public List<ShareGroupListing> listGroups() {
-        return read(QueueServiceGrpc.getListShareGroupsMethod(), ListShareGroupsRequest.getDefaultInstance())
+        return call(QueueServiceGrpc.getListShareGroupsMethod(), ListShareGroupsRequest.getDefaultInstance())
                 .getGroupsList()
                 .stream()
                 .map(group -> new ShareGroupListing(group.getGroup(), group.getMembers(), group.getPaused()))
@@ -51,13 +51,13 @@ public final class DefaultQueueAdmin implements QueueAdmin {
     @Override
     public ShareGroupDescription describeGroup(String group) {
         var request = DescribeShareGroupRequest.newBuilder().setGroup(group);
-        return QueueResponses.description(read(QueueServiceGrpc.getDescribeShareGroupMethod(), request.build()));
+        return QueueResponses.description(call(QueueServiceGrpc.getDescribeShareGroupMethod(), request.build()));
     }
 
     @Override
     public ShareGroupTotals groupTotals(String group) {
         var request = DescribeShareGroupRequest.newBuilder().setGroup(group).setIncludeOldestAge(true);
-        var response = read(QueueServiceGrpc.getDescribeShareGroupMethod(), request.build());
+        var response = call(QueueServiceGrpc.getDescribeShareGroupMethod(), request.build());
         List<ShareGroupPartition> partitions = response.getPartitionsList();
         return new ShareGroupTotals(
                 partitions.stream().mapToLong(ShareGroupPartition::getBacklog).sum(),
@@ -75,14 +75,14 @@ public final class DefaultQueueAdmin implements QueueAdmin {
                 .setGroup(group)
                 .putAllSettings(changes)
                 .addAllReset(reset);
-        return QueueResponses.sorted(change(QueueServiceGrpc.getAlterShareGroupMethod(), request.build())
+        return QueueResponses.sorted(call(QueueServiceGrpc.getAlterShareGroupMethod(), request.build())
                 .getSettingsMap());
     }
 
     @Override
     public void deleteGroup(String group) {
         var request = DeleteShareGroupRequest.newBuilder().setGroup(group);
-        change(QueueServiceGrpc.getDeleteShareGroupMethod(), request.build());
+        call(QueueServiceGrpc.getDeleteShareGroupMethod(), request.build());
     }
 
     @Override
@@ -94,7 +94,7 @@ public final class DefaultQueueAdmin implements QueueAdmin {
         List<DeadLetter> found = new ArrayList<>();
         do {
             request.setLimit(Math.min(limit - found.size(), PAGE_SIZE_MAX));
-            ListDeadLettersResponse page = read(QueueServiceGrpc.getListDeadLettersMethod(), request.build());
+            ListDeadLettersResponse page = call(QueueServiceGrpc.getListDeadLettersMethod(), request.build());
             page.getDeadLettersList().forEach(letter -> found.add(QueueResponses.deadLetter(topic, letter)));
             request.setPageToken(page.getNextPageToken());
         } while (found.size() < limit && !request.getPageToken().isEmpty());
@@ -107,19 +107,19 @@ public final class DefaultQueueAdmin implements QueueAdmin {
                 .setTopic(topic)
                 .setPartition(partition)
                 .setOffset(offset);
-        return QueueResponses.deadLetter(topic, read(QueueServiceGrpc.getGetDeadLetterMethod(), request.build()));
+        return QueueResponses.deadLetter(topic, call(QueueServiceGrpc.getGetDeadLetterMethod(), request.build()));
     }
 
     @Override
     public void redriveDeadLetters(String group, String topic) {
         var request = RedriveDeadLettersRequest.newBuilder().setGroup(group).setTopic(topic);
-        change(QueueServiceGrpc.getRedriveDeadLettersMethod(), request.build());
+        call(QueueServiceGrpc.getRedriveDeadLettersMethod(), request.build());
     }
 
     @Override
     public void purgeDeadLetters(String group, String topic) {
         var request = PurgeDeadLettersRequest.newBuilder().setGroup(group).setTopic(topic);
-        change(QueueServiceGrpc.getPurgeDeadLettersMethod(), request.build());
+        call(QueueServiceGrpc.getPurgeDeadLettersMethod(), request.build());
     }
 
     @Override
@@ -129,7 +129,7 @@ public final class DefaultQueueAdmin implements QueueAdmin {
                 .setTopic(topic)
                 .setPartition(partition)
                 .setOffset(offset);
-        change(QueueServiceGrpc.getRedriveDeadLetterMethod(), request.build());
+        call(QueueServiceGrpc.getRedriveDeadLetterMethod(), request.build());
     }
 
     @Override
@@ -145,15 +145,10 @@ public final class DefaultQueueAdmin implements QueueAdmin {
     }
 
     private OffsetResetCaller resets() {
-        return new OffsetResetCaller(request -> change(QueueServiceGrpc.getResetShareGroupMethod(), request));
+        return new OffsetResetCaller(request -> call(QueueServiceGrpc.getResetShareGroupMethod(), request));
     }
 
-    private <ReqT, RespT> RespT read(MethodDescriptor<ReqT, RespT> method, ReqT request) {
-        return Futures.await(caller.read(method, request));
-    }
-
-    /** A change is not repeated after an unknown outcome. A second purge, for example, could discard more. */
-    private <ReqT, RespT> RespT change(MethodDescriptor<ReqT, RespT> method, ReqT request) {
-        return Futures.await(caller.change(method, request, false));
+    private <ReqT, RespT> RespT call(MethodDescriptor<ReqT, RespT> method, ReqT request) {
+        return Futures.await(caller.send(method, request));
     }
 }

@@ -14,10 +14,10 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /** The conversions from the responses of the queue service to the client's types. */
-public final class QueueResponses {
+final class QueueResponses {
     private QueueResponses() {}
 
-    public static ConsumerRecord record(TopicPartition partition, io.millrace.protocol.v1.Record record) {
+    static ConsumerRecord record(TopicPartition partition, io.millrace.protocol.v1.Record record) {
         List<Header> headers = new ArrayList<>(record.getHeadersCount());
         for (var header : record.getHeadersList()) {
             headers.add(new Header(header.getKey(), header.hasValue() ? ByteStrings.toBytes(header.getValue()) : null));

@@ -18,6 +18,9 @@ import io.millrace.client.admin.TopicDescription.RemoteLogDescription;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.objectstore.ObjectStore;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.ListReassignmentsRequest;
+import io.millrace.protocol.v1.ReassignPartitionsRequest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -53,6 +56,7 @@ final class TieredScenarios implements AutoCloseable {
     private final MillraceCluster cluster;
     private final Path directory;
     private final MillraceLoadClient load;
+
     private final Admin admin;
     private final ObjectStore store;
     private final Duration duration;
@@ -243,11 +247,18 @@ final class TieredScenarios implements AutoCloseable {
     }
 
     private void reassign(String topic, List<Integer> brokers) throws InterruptedException {
-        admin.reassignPartitions(Map.of(new TopicPartition(topic, 0), brokers), false);
+        var request = ReassignPartitionsRequest.newBuilder();
+        request.addPartitionsBuilder().setTopic(topic).addAllBrokers(brokers);
+        load.client().call(AdminServiceGrpc.getReassignPartitionsMethod(), request.build());
         await(
                 topic + " is on the brokers " + brokers,
                 () -> describe(topic).inSyncReplicas().size() == brokers.size()
-                        && admin.listReassignments().isEmpty());
+                        && load.client()
+                                .call(
+                                        AdminServiceGrpc.getListReassignmentsMethod(),
+                                        ListReassignmentsRequest.getDefaultInstance())
+                                .getReassignmentsList()
+                                .isEmpty());
     }
 
     private LoadGenerator.Result produce(String topic, int partitions, int rate) {

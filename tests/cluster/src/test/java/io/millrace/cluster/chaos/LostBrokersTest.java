@@ -1,18 +1,23 @@
 package io.millrace.cluster.chaos;
 
+import static io.millrace.cluster.OperatorCalls.listBrokers;
+import static io.millrace.cluster.OperatorCalls.listReassignments;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.assertj.core.api.Assertions.contentOf;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
-import io.millrace.client.admin.BrokerListing;
-import io.millrace.client.admin.PartitionReassignment;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.workload.Load;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.AlterBrokerConfigRequest;
+import io.millrace.protocol.v1.Broker;
+import io.millrace.protocol.v1.BrokerState;
+import io.millrace.protocol.v1.Reassignment;
 import io.millrace.testing.Await;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
@@ -20,7 +25,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Order;
@@ -61,9 +65,9 @@ class LostBrokersTest {
 
                 int first = cluster.awaitController();
                 int controller =
-                        verifyNextControllerFinishesDrain(cluster, admin, first, directory.resolve("drain.out"));
+                        verifyNextControllerFinishesDrain(cluster, client, first, directory.resolve("drain.out"));
                 logPhase("drain, with the controller killed");
-                verifyDrainedBrokerCanBeDecommissioned(cluster, admin);
+                verifyDrainedBrokerCanBeDecommissioned(cluster, client);
                 load.awaitAcknowledged(20);
                 createTopic(admin, "alone", VOTERS);
                 ProcessCluster.Result written = produceAlone(cluster, "acknowledged\n", "120s");
@@ -73,7 +77,7 @@ class LostBrokersTest {
                 logPhase("decommission and rejoin");
 
                 int lost = 1 + 2 + 3 - controller - first;
-                verifyLostReplicasAreReplaced(cluster, admin, lost);
+                verifyLostReplicasAreReplaced(cluster, client, lost);
                 assertThat(decisions(cluster, controller)).doesNotContain("broker " + first + " is lost");
                 logPhase("replacement");
                 load.awaitAcknowledged(20);
@@ -116,13 +120,13 @@ class LostBrokersTest {
     }
 
     /** Kills the controller during a drain. Its broker returns before its own replicas would be replaced. */
-    private static int verifyNextControllerFinishesDrain(ProcessCluster cluster, Admin admin, int first, Path output)
-            throws Exception {
-        assertThat(listingOf(admin, DRAINED).replicas())
+    private static int verifyNextControllerFinishesDrain(
+            ProcessCluster cluster, MillraceClient client, int first, Path output) throws Exception {
+        assertThat(listingOf(client, DRAINED).getReplicas())
                 .as("the replicas to reassign, one at a time")
                 .isGreaterThan(2);
         Process drain = cluster.spawn(output, "broker", "drain", "" + DRAINED);
-        Await.until("a reassignment is in progress", () -> !admin.listReassignments()
+        Await.until("a reassignment is in progress", () -> !listReassignments(client)
                 .isEmpty());
         cluster.kill(first);
         cluster.start(first);
@@ -142,15 +146,18 @@ class LostBrokersTest {
         return next;
     }
 
-    private static void verifyDrainedBrokerCanBeDecommissioned(ProcessCluster cluster, Admin admin) throws Exception {
-        assertThat(admin.listReassignments()).isEmpty();
-        assertThat(listingOf(admin, DRAINED).leaders()).isZero();
+    private static void verifyDrainedBrokerCanBeDecommissioned(ProcessCluster cluster, MillraceClient client)
+            throws Exception {
+        assertThat(listReassignments(client)).isEmpty();
+        assertThat(listingOf(client, DRAINED).getLeaders()).isZero();
         Await.until(
                 "the drained broker's files are deleted",
                 () -> cluster.replicaDirectories(DRAINED, Load.topic(), "__groups") == 0);
         assertThat(cluster.stop(DRAINED)).isZero();
         assertThat(cluster.run("broker", "decommission", "" + DRAINED).out()).contains("broker 4 is decommissioned");
-        assertThat(admin.listBrokers()).extracting(BrokerListing::id).containsExactly(1, 2, 3);
+        assertThat(listBrokers(client))
+                .extracting(listing -> listing.getBroker().getId())
+                .containsExactly(1, 2, 3);
     }
 
     /** A request that was sent to a broker that has just stopped has an unknown outcome. */
@@ -171,25 +178,30 @@ class LostBrokersTest {
      * Kills a broker and checks that its replicas are recreated on the only empty broker. The settings are first
      * changed so that all reassignments start soon and together.
      */
-    private static void verifyLostReplicasAreReplaced(ProcessCluster cluster, Admin admin, int lost) throws Exception {
-        int replicas = listingOf(admin, lost).replicas();
+    private static void verifyLostReplicasAreReplaced(ProcessCluster cluster, MillraceClient client, int lost)
+            throws Exception {
+        int replicas = listingOf(client, lost).getReplicas();
         assertThat(replicas).isGreaterThanOrEqualTo(PARTITIONS);
         ProcessCluster.Result set = cluster.run(
                 "broker", "config", "set", "--all", "replica-replacement-delay=1s", "reassignment.max-per-broker=10");
         assertThat(set.exitCode()).as(set.err()).isZero();
         cluster.kill(lost);
-        Await.until("replicas are replaced", () -> admin.listReassignments().stream()
-                .anyMatch(reassignment -> reassignment.cause() == PartitionReassignment.Cause.BROKER_LOST));
+        Await.until("replicas are replaced", () -> listReassignments(client).stream()
+                .anyMatch(reassignment -> reassignment.getCause() == Reassignment.Cause.BROKER_LOST));
         Await.until(
                 "broker " + lost + " has no replicas",
-                () -> listingOf(admin, lost).replicas() == 0
-                        && admin.listReassignments().isEmpty());
-        assertThat(listingOf(admin, DRAINED).replicas()).isEqualTo(replicas);
+                () -> listingOf(client, lost).getReplicas() == 0
+                        && listReassignments(client).isEmpty());
+        assertThat(listingOf(client, DRAINED).getReplicas()).isEqualTo(replicas);
         Await.until(
                 "the lost voter is replaced",
-                () -> listingOf(admin, DRAINED).metadataVoter()
-                        && !listingOf(admin, lost).metadataVoter());
-        admin.alterBrokerConfig(OptionalInt.empty(), Map.of(), List.of("replica-replacement-delay"));
+                () -> listingOf(client, DRAINED).getMetadataVoter()
+                        && !listingOf(client, lost).getMetadataVoter());
+        client.call(
+                AdminServiceGrpc.getAlterBrokerConfigMethod(),
+                AlterBrokerConfigRequest.newBuilder()
+                        .addResetSettings("replica-replacement-delay")
+                        .build());
     }
 
     /** Every partition keeps two of its three replicas, but only one of the two metadata voters remains. */
@@ -210,13 +222,14 @@ class LostBrokersTest {
                     .map(client -> CompletableFuture.supplyAsync(
                             () -> createTopicFailure(client.admin()), task -> new Thread(task, "asker").start()))
                     .toList();
-            for (Admin admin : List.of(one.admin(), other.admin())) {
-                assertThat(admin.listTopics(false))
+            for (MillraceClient client : List.of(one, other)) {
+                assertThat(client.admin().listTopics(false))
                         .extracting(TopicDescription::name)
                         .containsExactly("alone", Load.topic());
-                assertThat(admin.listBrokers())
-                        .filteredOn(BrokerListing::alive)
-                        .extracting(BrokerListing::id)
+                assertThat(listBrokers(client))
+                        .map(BrokerState::getBroker)
+                        .filteredOn(Broker::getAlive)
+                        .extracting(Broker::getId)
                         .contains(controller, DRAINED);
             }
             for (int broker : List.of(controller, DRAINED)) {
@@ -248,9 +261,9 @@ class LostBrokersTest {
         return catchThrowableOfType(MillraceException.class, () -> admin.createTopic("refused", 1, 1));
     }
 
-    private static BrokerListing listingOf(Admin admin, int broker) {
-        return admin.listBrokers().stream()
-                .filter(listing -> listing.id() == broker)
+    private static BrokerState listingOf(MillraceClient client, int broker) {
+        return listBrokers(client).stream()
+                .filter(listing -> listing.getBroker().getId() == broker)
                 .findFirst()
                 .orElseThrow();
     }

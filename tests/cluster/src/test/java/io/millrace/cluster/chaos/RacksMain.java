@@ -1,15 +1,24 @@
 package io.millrace.cluster.chaos;
 
+import static io.millrace.cluster.OperatorCalls.listBrokers;
+import static io.millrace.cluster.OperatorCalls.listReassignments;
+import static io.millrace.cluster.OperatorCalls.transferLeader;
+
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
-import io.millrace.client.admin.BrokerListing;
-import io.millrace.client.admin.QuorumDescription;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.admin.TopicDescription.PartitionDescription;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.workload.GroupMembers;
 import io.millrace.cluster.workload.Load;
 import io.millrace.cluster.workload.Transfers;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.BrokerState;
+import io.millrace.protocol.v1.ListVotersRequest;
+import io.millrace.protocol.v1.PartitionDestination;
+import io.millrace.protocol.v1.QuorumMember;
+import io.millrace.protocol.v1.ReassignPartitionsRequest;
+import io.millrace.protocol.v1.RebalanceReplicasRequest;
 import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -49,12 +58,14 @@ final class RacksMain {
     }
 
     private final ProcessCluster cluster;
+    private final MillraceClient client;
     private final Admin admin;
     private final List<String> problems = new ArrayList<>();
 
     private RacksMain(ProcessCluster cluster) {
         this.cluster = cluster;
-        this.admin = cluster.client().admin();
+        this.client = cluster.client();
+        this.admin = client.admin();
     }
 
     /** Runs the scenario. The argument is an empty directory for data and logs. */
@@ -83,7 +94,13 @@ final class RacksMain {
         probes.awaitProgress();
         start(OTHER_RACKS);
         // The controller does not spread a user's topic by itself.
-        admin.reassignPartitions(Map.of(CoordinatorProbes.PARTITION, List.of(1, 4, 6)), false);
+        var spread = PartitionDestination.newBuilder()
+                .setTopic(CoordinatorProbes.PARTITION.topic())
+                .setPartition(CoordinatorProbes.PARTITION.partition())
+                .addAllBrokers(List.of(1, 4, 6));
+        client.call(
+                AdminServiceGrpc.getReassignPartitionsMethod(),
+                ReassignPartitionsRequest.newBuilder().addPartitions(spread).build());
         awaitSpread();
 
         List<String> addresses = cluster.addresses().subList(0, ADDED_BROKER - 1);
@@ -159,7 +176,7 @@ final class RacksMain {
                     .findFirst()
                     .orElseThrow();
             if (partition.partition() % 2 == 0 && partition.leader().orElse(0) != replica) {
-                admin.transferLeader(Load.topic(), partition.partition(), replica);
+                transferLeader(client, Load.topic(), partition.partition(), replica);
             }
         }
     }
@@ -188,11 +205,13 @@ final class RacksMain {
     /** The rebalance must also spread the topic that was created without the first rack. */
     private void addBroker() throws IOException {
         start(List.of(ADDED_BROKER));
-        admin.rebalanceReplicas(false);
-        Await.until("the rebalance is complete", () -> !admin.rebalanceReplicas(true)
-                .inProgress());
+        client.call(AdminServiceGrpc.getRebalanceReplicasMethod(), RebalanceReplicasRequest.getDefaultInstance());
+        var dryRun = RebalanceReplicasRequest.newBuilder().setDryRun(true).build();
+        Await.until(
+                "the rebalance is complete", () -> !client.call(AdminServiceGrpc.getRebalanceReplicasMethod(), dryRun)
+                        .getInProgress());
         awaitSpread();
-        if (broker(ADDED_BROKER).replicas() == 0) {
+        if (broker(ADDED_BROKER).getReplicas() == 0) {
             problems.add("the added broker has no replicas");
         }
     }
@@ -205,7 +224,7 @@ final class RacksMain {
         var command = CompletableFuture.supplyAsync(() -> cluster.administer("broker", "decommission", "" + id));
         Await.until(
                 "broker " + id + " is drained",
-                () -> command.isDone() || (broker(id).replicas() == 0 && !voters().contains(id)));
+                () -> command.isDone() || (broker(id).getReplicas() == 0 && !voters().contains(id)));
         log("stopping broker " + id);
         cluster.stop(id);
         ProcessCluster.Result result = command.get(Await.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
@@ -217,11 +236,12 @@ final class RacksMain {
 
     private void awaitSpread() {
         Await.until("each rack has one metadata voter", () -> isSpread(voters()));
-        Await.until("all reassignments are complete", () -> admin.listReassignments()
+        Await.until("all reassignments are complete", () -> listReassignments(client)
                 .isEmpty());
         awaitPartitions("have one replica in each rack", partition -> isSpread(partition.replicas()));
         log("voters " + voters() + ", replicas by broker "
-                + admin.listBrokers().stream().collect(Collectors.toMap(BrokerListing::id, BrokerListing::replicas)));
+                + listBrokers(client).stream()
+                        .collect(Collectors.toMap(it -> it.getBroker().getId(), BrokerState::getReplicas)));
     }
 
     private void awaitPartitions(String state, Predicate<PartitionDescription> condition) {
@@ -245,23 +265,27 @@ final class RacksMain {
             problems.add("the audit of the consumer group failed");
         }
         problems.addAll(transfers.finish());
-        admin.listBrokers().forEach(broker -> cluster.awaitReady(broker.id()));
+        listBrokers(client)
+                .forEach(broker -> cluster.awaitReady(broker.getBroker().getId()));
         if (!problems.isEmpty()) {
             throw new AssertionError(String.join("\n", problems));
         }
     }
 
-    private BrokerListing broker(int id) {
-        return admin.listBrokers().stream()
-                .filter(broker -> broker.id() == id)
+    private BrokerState broker(int id) {
+        return listBrokers(client).stream()
+                .filter(broker -> broker.getBroker().getId() == id)
                 .findFirst()
                 .orElseThrow();
     }
 
     /** Returns the voters, including those that are joining or leaving. */
     private List<Integer> voters() {
-        return admin.listVoters().members().stream()
-                .map(QuorumDescription.Member::brokerId)
+        return client
+                .call(AdminServiceGrpc.getListVotersMethod(), ListVotersRequest.getDefaultInstance())
+                .getMembersList()
+                .stream()
+                .map(QuorumMember::getBrokerId)
                 .toList();
     }
 

@@ -1,8 +1,9 @@
 package io.millrace.cluster.combined;
 
+import static io.millrace.cluster.OperatorCalls.listBrokers;
+
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
-import io.millrace.client.admin.BrokerListing;
 import io.millrace.client.admin.NewTopic;
 import io.millrace.client.admin.schema.SchemaSource;
 import io.millrace.client.consumer.OffsetRange;
@@ -23,12 +24,17 @@ import io.millrace.cluster.combined.model.Position;
 import io.millrace.cluster.combined.plan.Feature;
 import io.millrace.cluster.combined.plan.Plan;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.AlterBrokerConfigRequest;
+import io.millrace.protocol.v1.BrokerState;
+import io.millrace.protocol.v1.DrainBrokerRequest;
+import io.millrace.protocol.v1.ReassignPartitionsRequest;
+import io.millrace.protocol.v1.UndrainBrokerRequest;
 import io.millrace.testing.Await;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalInt;
 import java.util.Random;
 import java.util.TreeMap;
 
@@ -172,7 +178,12 @@ final class Operator {
                 keys.put("topic." + name, value);
             }
         });
-        site.client().admin().alterBrokerConfig(OptionalInt.empty(), keys, List.of());
+        site.client()
+                .call(
+                        AdminServiceGrpc.getAlterBrokerConfigMethod(),
+                        AlterBrokerConfigRequest.newBuilder()
+                                .putAllSettings(keys)
+                                .build());
     }
 
     private void createQueue(String group) {
@@ -241,7 +252,7 @@ final class Operator {
     }
 
     private void perform(Feature operation, String topic) {
-        Admin admin = client().admin();
+        MillraceClient client = client();
         int partitions = workload.partitions.getOrDefault(topic, 0);
         TopicPartition partition = new TopicPartition(topic, random.nextInt(partitions));
         boolean hasSpareBroker = sites.primary().size() > Sites.REPLICAS;
@@ -265,7 +276,7 @@ final class Operator {
                     return;
                 }
                 history.add(new Trimmed(new Position(topic, partition.partition(), before)));
-                admin.deleteRecords(topic, partition.partition(), before);
+                client.admin().deleteRecords(topic, partition.partition(), before);
                 history.add(new TrimConfirmed(new Position(topic, partition.partition(), before)));
             }
             case REASSIGN -> {
@@ -274,16 +285,23 @@ final class Operator {
                 }
                 List<Integer> brokers = new ArrayList<>(List.of(1, 2, 3, Sites.SPARE_BROKER));
                 Collections.shuffle(brokers, random);
-                admin.reassignPartitions(Map.of(partition, brokers.subList(0, Sites.REPLICAS)), false, true);
+                var request = ReassignPartitionsRequest.newBuilder().setReplace(true);
+                request.addPartitionsBuilder()
+                        .setTopic(topic)
+                        .setPartition(partition.partition())
+                        .addAllBrokers(brokers.subList(0, Sites.REPLICAS));
+                client.call(AdminServiceGrpc.getReassignPartitionsMethod(), request.build());
             }
             case DRAIN -> {
                 if (!hasSpareBroker) {
                     return;
                 }
-                if (admin.listBrokers().stream().anyMatch(BrokerListing::draining)) {
-                    admin.undrainBroker(Sites.SPARE_BROKER);
+                if (listBrokers(client).stream().anyMatch(BrokerState::getDraining)) {
+                    var request = UndrainBrokerRequest.newBuilder().setBrokerId(Sites.SPARE_BROKER);
+                    client.call(AdminServiceGrpc.getUndrainBrokerMethod(), request.build());
                 } else {
-                    admin.drainBroker(Sites.SPARE_BROKER, false);
+                    var request = DrainBrokerRequest.newBuilder().setBrokerId(Sites.SPARE_BROKER);
+                    client.call(AdminServiceGrpc.getDrainBrokerMethod(), request.build());
                 }
             }
             default -> throw new IllegalArgumentException(operation + " is not an operation");

@@ -1,5 +1,7 @@
 package io.millrace.cluster.combined;
 
+import static io.millrace.cluster.OperatorCalls.listReassignments;
+
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.cluster.ProcessCluster;
@@ -69,7 +71,7 @@ final class Site implements AutoCloseable {
     void awaitReplicated() {
         ids().forEach(brokers::awaitReady);
         Await.untilAsserted(() -> {
-            List<Object> problems = new ArrayList<>(client.admin().listReassignments());
+            List<Object> problems = new ArrayList<>(listReassignments(client));
             for (TopicDescription topic : client.admin().listTopics(true)) {
                 client.admin().describeTopic(topic.name()).partitions().stream()
                         .filter(partition -> partition.leader().isEmpty()

@@ -1,5 +1,6 @@
 package io.millrace.cluster.upgrade;
 
+import static io.millrace.cluster.OperatorCalls.transferLeader;
 import static io.millrace.cluster.upgrade.UpgradedCluster.IDS;
 
 import io.millrace.client.common.MillraceException;
@@ -129,7 +130,7 @@ final class RollingUpgrade {
 
     private boolean tryToTransferLeadership(int id) {
         try {
-            cluster.client.admin().transferLeader(Load.topic(), 0, id);
+            transferLeader(cluster.client, Load.topic(), 0, id);
             return true;
         } catch (MillraceException e) {
             cluster.log("retrying: " + e.getMessage());
@@ -146,7 +147,6 @@ final class RollingUpgrade {
 
     /** Uses a group that the old build has configured. */
     private void checkPriorities() {
-
         cluster.client.admin().createTopic("ranked", 1, 3);
         try (Producer producer = cluster.client.newProducer()) {
             for (String key : List.of("normal", "urgent")) {

@@ -1,12 +1,17 @@
 package io.millrace.cluster.upgrade;
 
 import io.millrace.client.MillraceClient;
+import io.millrace.client.common.HostPort;
+import io.millrace.client.common.MillraceException;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.workload.LoadUser;
+import io.millrace.protocol.v1.ClusterServiceGrpc;
+import io.millrace.protocol.v1.GetHealthRequest;
 import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -71,11 +76,23 @@ final class UpgradedCluster {
     void awaitHealthy() {
         IDS.forEach(brokers::awaitReady);
         Await.until("no broker reports a health problem", () -> {
-            var health = client.admin()
-                    .describeHealth(client.admin().describeCluster().brokers());
-            return health.size() == IDS.size()
-                    && health.values().stream().allMatch(each -> each.problems().isEmpty());
+            var registered = client.admin().describeCluster().brokers();
+            return registered.size() == IDS.size() && registered.stream().allMatch(each -> isHealthy(each.address()));
         });
+    }
+
+    private boolean isHealthy(HostPort broker) {
+        try {
+            return client.call(
+                            broker,
+                            ClusterServiceGrpc.getGetHealthMethod(),
+                            GetHealthRequest.getDefaultInstance(),
+                            Duration.ofSeconds(4))
+                    .getProblemsList()
+                    .isEmpty();
+        } catch (MillraceException e) {
+            return false;
+        }
     }
 
     /** Runs a command of this build as the super user, and checks its exit code and a part of its output. */

@@ -1,5 +1,6 @@
 package io.millrace.copy.standby;
 
+import static io.millrace.integration.OperatorCalls.setBrokerConfig;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -37,7 +38,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -408,9 +408,7 @@ class StandbyCheckpointTest {
 
     @Test
     void promotionKeepsDefaultsAndFinishedJobsDespiteAQuotaAndAStoreOutage() throws IOException {
-        east.admin()
-                .alterBrokerConfig(
-                        OptionalInt.empty(), Map.of("retention-time", "1h", "topic.segment.ms", "7654321"), List.of());
+        setBrokerConfig(east, Map.of("retention-time", "1h", "topic.segment.ms", "7654321"));
         east.admin().createTopic("tiered", 1, 1, TIERED);
         east.admin().createTopic("orders", 1, 1);
         send(east, "tiered", "idle");

@@ -1,6 +1,5 @@
 package io.millrace.cluster.combined.client;
 
-import io.millrace.client.admin.QuorumDescription.Member;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.RebalanceListener;
 import io.millrace.client.producer.BatchCompression;

@@ -1,7 +1,6 @@
 package io.millrace.cluster.combined.client;
 
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.QuorumDescription.Member;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.ConsumerSettings;
