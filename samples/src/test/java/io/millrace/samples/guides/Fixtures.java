@@ -90,7 +90,7 @@ public final class Fixtures {
 
         @Override
         List<Expectation> expectations() {
-            return List.of(new Returns("planRecovery", prints("orders-0: KEEP")));
+            return List.of(new Returns("setDryRun", prints("orders-0: RECOVERY_ACTION_KEEP")));
         }
     }
 
