@@ -79,8 +79,7 @@ public final class StatusCommand extends ClientCommand {
                         "Transactions:",
                         report.atomic()
                                 ? "whole or absent after a failover"
-                                : "a failover can split them, because the primary is a Kafka or the copier is"
-                                        + " of release 2.1.0");
+                                : "a failover can split them, because the primary is a Kafka");
         var worst = report.partitions().stream()
                 .filter(it -> it.lag() > 0)
                 .limit(PARTITIONS_SHOWN)

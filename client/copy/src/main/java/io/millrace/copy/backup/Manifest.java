@@ -55,8 +55,8 @@ public record Manifest(
      * The result of a complete run. {@code state} holds length-delimited {@code StateEntry} messages, and
      * {@code schemas} a {@code RegistrySnapshot} if the cluster has used its registry.
      *
-     * @param transactional whether the cluster has used transactions; false in the points of earlier versions
-     * @param defaults the defaults of the cluster for its topics; null in the points of earlier versions
+     * @param transactional whether the cluster has used transactions
+     * @param defaults the defaults of the cluster for its topics; null in a point that is too old to restore
      */
     public record RestorePoint(
             long startedMillis,
@@ -68,9 +68,9 @@ public record Manifest(
             @Nullable Map<String, String> defaults) {}
 
     /**
-     * A topic. The last four components are absent in the points of earlier versions.
+     * A topic. The last four components can be absent in the stored form.
      *
-     * @param settings its own and its inherited settings
+     * @param settings its own and its inherited settings, without the whitespace around their values
      * @param inherited the names of the settings that it has from the cluster's defaults
      * @param gaps by partition number
      * @param epoch that of the cluster's role, which each switch between clusters raises
@@ -87,7 +87,6 @@ public record Manifest(
             long epoch,
             @JsonInclude(JsonInclude.Include.NON_EMPTY) String owner) {
         public SavedTopic {
-            // Release 2.2.0 saved the whitespace around values.
             settings = new TreeMap<>(Maps.transformValues(settings, String::strip));
             inherited = Objects.requireNonNullElse(inherited, List.of());
             gaps = Objects.requireNonNullElse(gaps, Map.of());

@@ -81,7 +81,7 @@ public final class Checkpoints {
         return all;
     }
 
-    /** Returns an own or inherited setting. Brokers of release 2.2.0 return the whitespace that a user has written. */
+    /** Returns an own or inherited setting, without the whitespace around its value. */
     public static String setting(Topic topic, String name, String otherwise) {
         return topic.getSettingsOrDefault(name, topic.getInheritedOrDefault(name, otherwise))
                 .strip();

@@ -107,7 +107,7 @@ public final class KafkaCluster implements AutoCloseable {
     }
 
     /**
-     * Distinguishes Kafka from Millrace. Since 2.0, Millrace supports {@code transaction.version} only from level 2.
+     * Distinguishes Kafka from Millrace. Millrace supports {@code transaction.version} only from level 2.
      * Kafka lacks that feature, or starts at 0.
      */
     public static boolean isKafka(FeatureMetadata features) {

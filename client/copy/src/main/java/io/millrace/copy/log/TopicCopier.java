@@ -177,7 +177,7 @@ public final class TopicCopier {
             return;
         } else if (change.equals(latestChanges.remove(key))) {
             // The target has accepted this change, but the values still differ. It stores each value in a canonical
-            // form, and Kafka and release 2.2.0 can spell the same value differently.
+            // form, and Kafka can spell the same value differently.
             refusedAtMillis.put(change, Tasks.nowMillis());
         }
         List<String> removed = current.keySet().stream()

@@ -85,7 +85,7 @@ public final class ClusterPair implements AutoCloseable {
 
     ConnectedCluster connectToMillrace() {
         return connect(options.timeout(), "")
-                .orElseThrow(() -> new CopyException(options.address() + " is not a Millrace 2.1 or later"));
+                .orElseThrow(() -> new CopyException(options.address() + " is not a Millrace 3.0.0 or later"));
     }
 
     void checkPeerId(String actual) {
@@ -107,10 +107,10 @@ public final class ClusterPair implements AutoCloseable {
                             + " options of the registry are for a Kafka");
         }
         refuseIf(
-                !here.supportsCheckpoints()
-                        || !primary.map(ConnectedCluster::supportsCheckpoints).orElse(true),
-                "this copier needs feature level 4 in both clusters. Run 'millrace cluster features upgrade'"
-                        + " in each, with release 2.2.0");
+                !here.hasSupportedLevel()
+                        || !primary.map(ConnectedCluster::hasSupportedLevel).orElse(true),
+                "this copier needs feature level " + ConnectedCluster.FEATURE_LEVEL_MIN + " in both clusters. Run"
+                        + " 'millrace cluster features upgrade' in each, with release 3.0.0");
         Optional<Status> source = primary.map(ConnectedCluster::describe);
         Peer peer = new Peer(
                 source.map(Status::clusterId).orElseGet(() -> KafkaCluster.clusterIdOf(options)), options.address());

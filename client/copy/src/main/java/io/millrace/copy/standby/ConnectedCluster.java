@@ -38,8 +38,8 @@ import org.jspecify.annotations.Nullable;
 final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
     private static final int ADDRESSES_MAX = 3;
 
-    /** The feature level with offset gaps and checkpoints. */
-    private static final int CHECKPOINT_LEVEL = 4;
+    /** The lowest feature level that the copier supports. */
+    static final int FEATURE_LEVEL_MIN = 5;
 
     private final MillraceClient client;
     private final LogReader logs;
@@ -190,13 +190,13 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
                 .update(() -> changes);
     }
 
-    boolean supportsCheckpoints() {
-        return client.admin().describeFeatures().level() >= CHECKPOINT_LEVEL;
+    boolean hasSupportedLevel() {
+        return client.admin().describeFeatures().level() >= FEATURE_LEVEL_MIN;
     }
 
     @Override
     public void addGaps(long version, Map<TopicPartition, OffsetGaps.Gap> added) {
-        if (added.isEmpty() || !supportsCheckpoints()) {
+        if (added.isEmpty()) {
             return;
         }
         CheckpointClient cluster = new CheckpointClient(copierClient(version));

@@ -156,7 +156,7 @@ public final class PeerClients {
             if (error.isRetriable()) {
                 return error;
             } else if (error.errorCode() == ErrorCode.PROTOCOL_MISMATCH) {
-                advice = "upgrade it to Millrace 2.1 or later";
+                advice = "upgrade it to Millrace 3.0.0 or later";
             }
         }
         String cause = failure instanceof KafkaException && failure.getCause() != null

@@ -90,7 +90,7 @@ class PartitionCopyTest implements PartitionReader {
     }
 
     @Test
-    void paddedSettingsOfAnEarlierBackupAreUsable() {
+    void savedSettingsWithPaddingAreUsable() {
         var settings =
                 Map.of("cleanup.policy", " compact", "delete.retention.ms", "+086400000 ", "retention.ms", "-1 ");
         var topic = new Manifest.SavedTopic("t", new UUID(0, 0), 1, settings, List.of(), List.of(), Map.of(), 0, "");
