@@ -15,7 +15,6 @@ import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.coordinator.runtime.CoordinatorMemory;
@@ -271,8 +270,7 @@ final class NodeWiring {
         PeerMessaging.of(context.getSystem()).start();
         replicas.metadataReplica().tell(ReplicaMessage.Open.INSTANCE);
         startLoadReporter();
-        context.spawn(
-                usage.behavior(() -> metadata.current().featureLevel() >= FeatureRange.OWNERSHIP_LEVEL), "owner-usage");
+        context.spawn(usage.behavior(), "owner-usage");
     }
 
     /** Starts to join the Akka cluster, unless that has begun. It runs on Akka's own threads, away from all data. */
@@ -426,12 +424,8 @@ final class NodeWiring {
                         meters::recordConnectionOverQuota));
     }
 
-    /** Brokers of 2.2.0 know only one share for all topics. */
     private String ownerOfProducerState(String topic) {
-        ClusterMetadata current = metadata.current();
-        return current.featureLevel() < FeatureRange.OWNERSHIP_LEVEL
-                ? ""
-                : current.topic(topic).map(TopicMetadata::owner).orElse("");
+        return metadata.current().topic(topic).map(TopicMetadata::owner).orElse("");
     }
 
     private void registerCapacities() {

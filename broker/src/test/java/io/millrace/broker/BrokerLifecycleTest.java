@@ -368,7 +368,7 @@ class BrokerLifecycleTest {
                 new String[] {"-Dmillrace.broker-id=1", "-Dmillrace.data-dir=" + directory},
                 new PrintStream(errors, true, StandardCharsets.UTF_8));
 
-        assertThat(errors.toString(StandardCharsets.UTF_8)).contains("feature level 3", "run release 2.2.0");
+        assertThat(errors.toString(StandardCharsets.UTF_8)).contains("feature level 3", "run release 3.0.0");
         assertThat(exitCode).isEqualTo(2);
     }
 

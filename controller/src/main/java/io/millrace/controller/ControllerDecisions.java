@@ -138,12 +138,10 @@ final class ControllerDecisions {
             return declareLost(declare.brokerId(), metadata, live);
         }
         if (request instanceof ControllerCommand.StopPartitions stop) {
-            return submitIfSupported(
-                    new MetadataCommand.StopPartitions(metadata.controllerEpoch(), stop.partitions()), metadata);
+            return new Submit(new MetadataCommand.StopPartitions(metadata.controllerEpoch(), stop.partitions()));
         }
         if (request instanceof ControllerCommand.RecoverPartitions recover) {
-            return submitIfSupported(
-                    new MetadataCommand.RecoverPartitions(metadata.controllerEpoch(), recover.partitions()), metadata);
+            return new Submit(new MetadataCommand.RecoverPartitions(metadata.controllerEpoch(), recover.partitions()));
         }
         if (request instanceof ControllerCommand.SetVoter set) {
             QuorumPlanner planner = quorumPlanner(metadata, live);
@@ -438,13 +436,6 @@ final class ControllerDecisions {
         }
         return new Submit(new MetadataCommand.RegisterBroker(
                 metadata.controllerEpoch(), metadata.clusterId(), Optional.of(broker.directoryId()), broker.asLost()));
-    }
-
-    /** A broker of an earlier release could not even decode these commands, so they must not reach the log. */
-    private static ControllerResult submitIfSupported(MetadataCommand recovery, ClusterMetadata metadata) {
-        return FeatureRange.refusalOfRecovery(metadata.featureLevel())
-                .<ControllerResult>map(problem -> new Respond(new ControllerReply.InvalidRequest(problem)))
-                .orElseGet(() -> new Submit(recovery));
     }
 
     private ControllerResult alterBrokerSettings(

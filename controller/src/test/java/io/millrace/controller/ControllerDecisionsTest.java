@@ -520,7 +520,7 @@ class ControllerDecisionsTest {
                 .isEqualTo(new ControllerResult.Submit(new MetadataCommand.BootstrapFeatureLevel(1, 6, broker)));
         assertThat(replyOf(register(cluster(2), live(1), Optional.empty(), broker)))
                 .asString()
-                .contains("feature level 1", "run release 2.2.0");
+                .contains("feature level 1", "run release 3.0.0");
     }
 
     @Test

@@ -282,7 +282,6 @@ public record Apis(
         SecurityApi security = new SecurityApi(
                 access,
                 () -> backend.topics().metadata().security(),
-                () -> backend.topics().metadata().featureLevel(),
                 backend.controllerClient(),
                 timeouts,
                 settings.security(),

@@ -114,7 +114,7 @@ class OfflineToolsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"\"featureLevel\" : 1", "\"featureLevel\" : 3", "\"noLevel\" : 0"})
+    @ValueSource(strings = {"\"featureLevel\" : 1", "\"featureLevel\" : 3", "\"featureLevel\" : 4", "\"noLevel\" : 0"})
     void directoryOfAnOldLevelIsRefusedAndNotChanged(String level) throws IOException {
         Path file = data(1).resolve("broker.json");
         Files.writeString(
@@ -122,7 +122,7 @@ class OfflineToolsTest {
                 Files.readString(file).replace("checksum", "ignored").replaceAll("\"featureLevel\" : \\d+", level));
         Files.delete(data(1).resolve("lock")); // This process would write the same pid again.
         Map<Path, String> before = files();
-        String[] remedy = {"run release 2.2.0", "millrace cluster features upgrade"};
+        String[] remedy = {"run release 3.0.0", "millrace cluster features upgrade"};
 
         assertThatThrownBy(() -> DataDirectory.open(settings(1))).hasMessageContainingAll(remedy);
         assertThatThrownBy(() -> DataDirectory.check(settings(1))).hasMessageContainingAll(remedy);

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param type the CloudEvents attribute {@code type}
  * @param qualifiedType the class's name with its enclosing classes, such as {@code Order.Cancelled}. It is null for a
- *     name that the application has set, and in the records of other tools and of release 2.2.0
+ *     name that the application has set, and in the records of other tools
  */
 record EventName(String type, @Nullable String qualifiedType) {
     /** Returns the default name of a class. It omits the package, so that each service can have its own copy. */

@@ -571,7 +571,7 @@ public record ClusterMetadata(
                         "broker " + id + " supports " + broker.featureLevels() + "; upgrade or unregister it first");
             }
         }
-        // A log can hold an upgrade that an earlier release has rejected for this reason. Replay must reject it too.
+        // Only replay reaches this check. An upgrade in the log must have the same result on every broker.
         if (featureLevel == FeatureRange.INITIAL_LEVEL
                 && topic(TopicName.SCHEMAS).isPresent()) {
             return Optional.of("the schema registry would overwrite the topic '" + TopicName.SCHEMAS + "'");

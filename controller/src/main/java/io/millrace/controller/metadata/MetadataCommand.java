@@ -46,8 +46,7 @@ public sealed interface MetadataCommand {
      *
      * @param uuid a random id chosen by the controller
      * @param assignment the brokers for each partition, in order, the preferred leader first
-     * @param settings the topic's overrides, as parsed by {@link TopicSettings}. The constructor makes them canonical,
-     *     because release 2.2.0 has logged them as they were written.
+     * @param settings the topic's overrides, as parsed by {@link TopicSettings}. The constructor makes them canonical.
      */
     record CreateTopic(
             long epoch,

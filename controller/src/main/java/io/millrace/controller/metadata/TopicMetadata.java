@@ -64,7 +64,7 @@ public record TopicMetadata(
         recoveries = sparseCopyOf(recoveries);
     }
 
-    /** Most of these maps are empty, and share one instance. A message of an earlier release can lack one. */
+    /** Most of these maps are empty, and share one instance. A message omits an empty one. */
     private static <V> NavigableMap<Integer, V> sparseCopyOf(@Nullable NavigableMap<Integer, V> byPartition) {
         return byPartition == null || byPartition.isEmpty()
                 ? Collections.emptyNavigableMap()

@@ -221,7 +221,7 @@ public final class MetadataCodec {
     public static Payload encodeState(ClusterMetadata metadata) {
         ByteArrayBuilder bytes = new ByteArrayBuilder();
         try {
-            // Jackson's own UTF-8 output would escape surrogate pairs, and so change the bytes of earlier releases.
+            // Jackson's own UTF-8 output would escape surrogate pairs, which the stored format does not.
             JSON.writer()
                     .withAttribute(VERSION_FIELD, VERSION)
                     .writeValue(new OutputStreamWriter(bytes, StandardCharsets.UTF_8), metadata);
@@ -240,7 +240,7 @@ public final class MetadataCodec {
         try (JsonParser parser = JSON.createParser(payload.array(), payload.arrayOffset(), payload.sizeBytes())) {
             ObjectNode state = withoutVersion(readState(parser));
             state.path("brokers").forEach(MetadataCodec::addAbsentListeners);
-            state.putIfAbsent("members", JSON.valueToTree(MemberDecisions.NONE)); // absent in 1.0.0
+            state.putIfAbsent("members", JSON.valueToTree(MemberDecisions.NONE));
             state.putIfAbsent("role", JSON.valueToTree(ClusterRole.INITIAL));
             if (state.get("security") instanceof ObjectNode security) {
                 security.putIfAbsent("revoked", JSON.createArrayNode()); // omitted if it is empty
@@ -288,7 +288,7 @@ public final class MetadataCodec {
         }
     }
 
-    /** Release 2.2.0 has stored a topic's settings as they were written, with any amount of padding. */
+    /** A stored snapshot can have settings with any amount of padding, which would waste memory. */
     private static void makeCanonical(JsonNode settings) {
         for (Map.Entry<String, JsonNode> setting : settings.properties()) {
             if (setting.getValue() instanceof TextNode text) {

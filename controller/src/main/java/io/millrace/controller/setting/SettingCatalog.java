@@ -16,7 +16,7 @@ public final class SettingCatalog {
     /** Bounds the size of the metadata. A topic's lists of throttled replicas are the only long values. */
     private static final int VALUE_LENGTH_MAX = 32_767;
 
-    /** The limit for a new value that is not a list. Release 2.2.0 may have stored longer ones. */
+    /** The limit for a new value that is not a list. A value that is already stored may be longer. */
     private static final int SCALAR_LENGTH_MAX = 512;
 
     private final String resource;

@@ -57,7 +57,7 @@ class FeatureLevelTest {
 
         assertRejected(upgrade(1), "never lowered");
         assertRejected(register(2, 1, 1), "install a newer release");
-        assertRejected(register(3, 3, 4), "run release 2.2.0");
+        assertRejected(register(3, 3, 4), "run release 3.0.0");
     }
 
     @Test
@@ -75,11 +75,11 @@ class FeatureLevelTest {
 
     @Test
     void lowLevelStopsABrokerOnlyOnceItHasCaughtUpWithABootstrappedCluster() {
-        apply(upgrade(3));
-        assertThat(conflict(/* caughtUp= */ false)).isEmpty();
-        assertThat(conflict(/* caughtUp= */ true)).get().asString().contains("feature level 3", "run release 2.2.0");
-
         apply(upgrade(4));
+        assertThat(conflict(/* caughtUp= */ false)).isEmpty();
+        assertThat(conflict(/* caughtUp= */ true)).get().asString().contains("feature level 4", "run release 3.0.0");
+
+        apply(upgrade(5));
         assertThat(conflict(/* caughtUp= */ true)).isEmpty();
 
         metadata = Samples.cluster();

@@ -56,7 +56,7 @@ class MetadataCodecTest {
                     1, new UUID(0, i), SecuritySamples.changes().get(i)))
             .toList();
 
-    /** The golden snapshot has the state after these commands, as release 2.0.0 writes it. */
+    /** The golden snapshot has the state after these commands. */
     private static final int SECURITY_COMMANDS_OF_LEVEL_2 = 10;
 
     /** The commands of the golden file, in order. Append to both; never change existing ones. */
@@ -363,7 +363,7 @@ class MetadataCodecTest {
     }
 
     @Test
-    void paddedSettingsOfAnEarlierReleaseAreLoadedInCanonicalForm() {
+    void storedSettingsWithPaddingAreLoadedInCanonicalForm() {
         var settings = new TreeMap<>(Map.of("segment.ms", "4711"));
         var defaults = new TreeMap<>(Map.of("topic.segment.ms", "4711"));
         for (MetadataCommand command : List.of(

@@ -12,8 +12,7 @@ import java.util.OptionalLong;
 /**
  * The conversions between quotas and their protobuf messages.
  *
- * <p>An entity with a client id leaves the field {@code principal} empty. Release 2.0.0 then refuses the message. It
- * would otherwise ignore the client id, and apply the limits to the whole user.
+ * <p>An entity with a client id leaves the field {@code principal} empty.
  */
 public final class QuotaConversions {
     private QuotaConversions() {}

@@ -39,8 +39,8 @@ public final class ClosedLog {
     }
 
     /**
-     * Checks that no segment belongs to another replica. The logs of release 2.2.0 name no owner. If such a log was
-     * passive, it must end exactly where its summary does.
+     * Checks that no segment belongs to another replica. If no segment names an owner and the log was passive,
+     * it must end exactly where its summary does.
      *
      * @throws LogCorruptedException for a {@linkplain LogCorruptedException#isForeign foreign} log
      */

@@ -2,25 +2,24 @@ package io.millrace.raft.transport;
 
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
-import java.util.List;
 
 /**
  * The first frame on a peer connection. The receiver accepts with a {@link Heartbeat}, or closes the connection.
  *
  * @param to the broker id of the intended receiver
- * @param kind last in the frame, where release 2.0.0 ignores it
  */
 record Handshake(String clusterId, PeerId from, int to, Kind kind) {
-    /** The purpose of a connection. The ordinals are sent between brokers. */
+    /** The purpose of a connection. */
     enum Kind {
-        /**
-         * The only connection of a broker of release 2.0.0, which sends no kind. It is accepted so that a new broker
-         * can read the feature level of such a cluster, and exit with the instructions for an upgrade.
-         */
-        LEGACY,
-        MAIN,
+        MAIN(1),
         /** An additional connection for the frames of data groups. */
-        DATA
+        DATA(2);
+
+        private final int code;
+
+        Kind(int code) {
+            this.code = code;
+        }
     }
 
     /** "MRL2" */
@@ -30,7 +29,7 @@ record Handshake(String clusterId, PeerId from, int to, Kind kind) {
         ByteBuffer frame = ByteBuffer.allocate(13 + 3 * clusterId.length() + from.sizeBound());
         LengthPrefixed.putString(frame.putInt(MAGIC), clusterId);
         from.write(frame);
-        return frame.putInt(to).put((byte) List.of(Kind.values()).indexOf(kind)).flip();
+        return frame.putInt(to).put((byte) kind.code).flip();
     }
 
     /**
@@ -50,10 +49,12 @@ record Handshake(String clusterId, PeerId from, int to, Kind kind) {
     }
 
     private static Kind readKind(ByteBuffer frame) {
-        int ordinal = frame.hasRemaining() ? Byte.toUnsignedInt(frame.get()) : 0;
-        if (ordinal >= Kind.values().length) {
-            throw new IllegalArgumentException("Unknown kind of connection: " + ordinal);
+        int code = Byte.toUnsignedInt(frame.get());
+        for (Kind kind : Kind.values()) {
+            if (kind.code == code) {
+                return kind;
+            }
         }
-        return Kind.values()[ordinal];
+        throw new IllegalArgumentException("Unknown kind of connection: " + code);
     }
 }

@@ -18,11 +18,8 @@ import org.jspecify.annotations.Nullable;
  * @param state what the sender announces about itself; opaque to the transport
  * @param direct the brokers to which the sender has a working link
  * @param offers the sender's routes to the brokers to which the receiver has no working link
- * @param health at the end of the frame, which release 2.0.0 ignores
- * @param dataConnectionsMax the number of data connections that the sender accepts from one broker; 0 for release 2.0.0
- * @param windowBytes the limit for the receiver's {@link SendWindow} to the sender, which is sent in KiB; 0 for none,
- *     as before release 2.2.0
- * @param age the last field, which release 2.2.0 ignores
+ * @param dataConnectionsMax the number of data connections that the sender accepts from one broker
+ * @param windowBytes the limit for the receiver's {@link SendWindow} to the sender, which is sent in KiB; 0 for none
  */
 record Heartbeat(
         long bootId,
@@ -75,7 +72,7 @@ record Heartbeat(
     /**
      * Returns the frame with its length prefix.
      *
-     * @param previous the last one sent on this connection; null if there is none, or if the peer runs release 2.0.0
+     * @param previous the last one sent on this connection; null if there is none
      */
     @SuppressWarnings("ReferenceEquality") // An unchanged set is the same instance, which takes constant time to check.
     ByteBuffer toFrame(@Nullable Heartbeat previous) {
@@ -119,15 +116,14 @@ record Heartbeat(
                 offers.add(new Offer(
                         PeerId.read(frame), readState(frame), frame.getInt(), frame.getLong(), frame.getInt()));
             }
-            PeerHealth health = frame.hasRemaining() ? PeerHealth.read(frame) : PeerHealth.UNKNOWN;
-            int dataConnectionsMax = frame.hasRemaining() ? Byte.toUnsignedInt(frame.get()) : 0;
-            int windowBytes = frame.hasRemaining() ? frame.getChar() * 1_024 : 0;
-            DirectoryAge.Report age = frame.hasRemaining()
-                    ? new DirectoryAge.Report(readPosition(frame), readPosition(frame))
-                    : DirectoryAge.Report.NONE;
+            PeerHealth health = PeerHealth.read(frame);
+            int dataConnectionsMax = Byte.toUnsignedInt(frame.get());
+            int windowBytes = frame.getChar() * 1_024;
+            var age = new DirectoryAge.Report(readPosition(frame), readPosition(frame));
             return new Heartbeat(bootId, state, direct, offers, health, dataConnectionsMax, windowBytes, age);
         } catch (BufferUnderflowException e) {
-            throw new IllegalArgumentException("Truncated heartbeat", e);
+            throw new IllegalArgumentException(
+                    "Truncated heartbeat; check that the peer runs release 3.0.0 or later", e);
         }
     }
 

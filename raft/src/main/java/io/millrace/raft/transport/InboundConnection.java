@@ -45,7 +45,7 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
     private final PeerRejections rejections;
     private final Listener listener;
     private volatile @Nullable PeerId peer;
-    private Handshake.Kind kind = Handshake.Kind.LEGACY;
+    private Handshake.Kind kind = Handshake.Kind.MAIN;
     private @Nullable Heartbeat lastSent;
     private long lastResponseNanos;
     private volatile boolean closedLocally;
@@ -155,7 +155,7 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
 
     private void write(Heartbeat heartbeat) {
         if (channel.isWritable()) {
-            ByteBuffer frame = heartbeat.toFrame(kind == Handshake.Kind.LEGACY ? null : lastSent);
+            ByteBuffer frame = heartbeat.toFrame(lastSent);
             lastSent = heartbeat;
             var unused = channel.writeAndFlush(Unpooled.wrappedBuffer(frame), channel.voidPromise());
         } else {

@@ -10,7 +10,7 @@ import java.util.List;
  * @param problem why it makes no progress, for operators; empty if it is {@code HEALTHY} or {@code SLOW}
  */
 public record PeerHealth(Status status, long metadataIndex, String problem) {
-    /** The health of a broker that reports none, because it is starting or runs release 2.0.0. */
+    /** The health of a broker that reports none, because it is starting. */
     public static final PeerHealth UNKNOWN = new PeerHealth(Status.HEALTHY, 0, "");
 
     private static final int PROBLEM_LENGTH_MAX = 300;

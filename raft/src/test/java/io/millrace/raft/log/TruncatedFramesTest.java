@@ -87,7 +87,6 @@ class TruncatedFramesTest {
         return log;
     }
 
-    /** Release 2.1.0 could leave such a frame on the disk. */
     @Test
     void recoveryEndsTheLogBeforeAFallingTerm() throws IOException {
         SimulatedStorage storage = new SimulatedStorage();

@@ -148,11 +148,19 @@ class PeerConnectionsTest {
     }
 
     @Test
-    void heartbeatOfRelease2HasNoHealthAndAllowsNoDataConnections() {
+    void heartbeatWithoutItsLastFieldsIsRejected() {
         ByteBuffer frame = ByteBuffer.allocate(20).putLong(0, 5);
 
-        assertThat(Heartbeat.parse(frame, null).health()).isEqualTo(PeerHealth.UNKNOWN);
-        assertThat(Heartbeat.parse(frame.rewind(), null).dataConnectionsMax()).isZero();
+        assertThatThrownBy(() -> Heartbeat.parse(frame, null)).hasMessageContaining("release 3.0.0 or later");
+    }
+
+    @Test
+    void kindsOfConnectionsKeepTheirCodes() {
+        ByteBuffer main = new Handshake(CLUSTER, id(1, 1), 2, Handshake.Kind.MAIN).toFrame();
+        ByteBuffer data = new Handshake(CLUSTER, id(1, 1), 2, Handshake.Kind.DATA).toFrame();
+
+        assertThat(main.get(main.limit() - 1)).isEqualTo((byte) 1);
+        assertThat(data.get(data.limit() - 1)).isEqualTo((byte) 2);
     }
 
     @Test
@@ -161,8 +169,7 @@ class PeerConnectionsTest {
         TestPeer receiver = broker(2);
         for (int run = 0; run < 2; run++) {
             TestPeer sender = broker(1);
-            try (Socket introduction =
-                    connect(sender, new Handshake(CLUSTER, receiver.id(), 1, Handshake.Kind.LEGACY))) {
+            try (Socket introduction = connect(sender, new Handshake(CLUSTER, receiver.id(), 1, Handshake.Kind.MAIN))) {
                 awaitClosed(introduction); // A broker connects back at once, but otherwise only on a tick.
             }
             sender.connect(receiver);
@@ -197,7 +204,7 @@ class PeerConnectionsTest {
 
     /** Connects to broker 2 as broker 1, which accepts no connections, and completes the handshake. */
     private static Socket connectWithHandshake(TestPeer to) throws IOException {
-        Socket socket = connect(to, new Handshake(CLUSTER, id(1, 1), 2, Handshake.Kind.LEGACY));
+        Socket socket = connect(to, new Handshake(CLUSTER, id(1, 1), 2, Handshake.Kind.MAIN));
         assertThat(readHeartbeat(socket).bootId()).isEqualTo(to.id().bootId());
         return socket;
     }
@@ -368,11 +375,10 @@ class PeerConnectionsTest {
         sender.connect(receiver);
         long epoch = receiver.routeTo(1).epoch();
         List<Handshake> invalid = List.of(
-                new Handshake("another cluster", id(3, 1), 2, Handshake.Kind.LEGACY),
-                new Handshake(
-                        CLUSTER, id(3, 1), 5, Handshake.Kind.LEGACY), // for a broker that used this address earlier
-                new Handshake(CLUSTER, id(2, 1), 2, Handshake.Kind.LEGACY),
-                new Handshake(CLUSTER, id(1, 1), 2, Handshake.Kind.LEGACY));
+                new Handshake("another cluster", id(3, 1), 2, Handshake.Kind.MAIN),
+                new Handshake(CLUSTER, id(3, 1), 5, Handshake.Kind.MAIN), // for a broker that used this address earlier
+                new Handshake(CLUSTER, id(2, 1), 2, Handshake.Kind.MAIN),
+                new Handshake(CLUSTER, id(1, 1), 2, Handshake.Kind.MAIN));
         for (Handshake handshake : invalid) {
             try (Socket socket = connect(receiver, handshake)) {
                 assertThat(socket.getInputStream().read()).as("%s", handshake).isEqualTo(-1);
@@ -531,35 +537,13 @@ class PeerConnectionsTest {
     }
 
     @Test
-    void peerOfRelease2GetsAllFramesOnOneConnection() throws Exception {
-        timeout = SHORT_TIMEOUT;
-        TestPeer sender = broker(1);
-        try (ServerSocket old = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-                Socket from =
-                        connect(sender, new Handshake(CLUSTER, id(2, old.getLocalPort()), 1, Handshake.Kind.LEGACY));
-                Socket to = old.accept()) {
-            Await.until("a frame is accepted", () -> {
-                write(from, 0, new byte[0]);
-                write(to, 20, ByteBuffer.allocate(20).putLong(2).array());
-                return sender.send(2, new byte[10_000]);
-            });
-
-            assertThat(to.getInputStream().readNBytes(10_000)).hasSize(10_000);
-        }
-    }
-
-    @Test
-    void unchangedLinksAreOmittedExceptForRelease2() throws Exception {
+    void unchangedLinksAreOmitted() throws Exception {
         TestPeer receiver = broker(2);
-        try (Socket old = connectWithHandshake(receiver);
-                Socket current = connect(receiver, new Handshake(CLUSTER, id(3, 1), 2, Handshake.Kind.MAIN))) {
-            assertThat(readHeartbeat(current).direct()).isEmpty();
+        try (Socket socket = connectWithHandshake(receiver)) {
             receiver.connections.announce(Payload.EMPTY);
-            write(old, 0, new byte[0]);
-            write(current, 0, new byte[0]);
+            write(socket, 0, new byte[0]);
 
-            assertThat(readHeartbeat(old).direct()).isEmpty();
-            assertThatThrownBy(() -> readHeartbeat(current)).hasMessage("A heartbeat lists -1 brokers");
+            assertThatThrownBy(() -> readHeartbeat(socket)).hasMessage("A heartbeat lists -1 brokers");
         }
     }
 

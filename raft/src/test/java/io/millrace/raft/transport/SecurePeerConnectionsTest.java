@@ -105,7 +105,7 @@ class SecurePeerConnectionsTest {
     /** Sends the handshake of broker 1 and a frame, and returns whether the handshake is acknowledged. */
     private static boolean isAcceptedAsBroker1(Socket socket) {
         try {
-            write(socket, new Handshake(CLUSTER, id(1, 1), 2, Handshake.Kind.LEGACY));
+            write(socket, new Handshake(CLUSTER, id(1, 1), 2, Handshake.Kind.MAIN));
             write(socket, new FrameHeader(1, 2, 0, GROUP), 0);
             return socket.getInputStream().read() == 0; // the first byte of a heartbeat
         } catch (IOException refused) {

@@ -66,8 +66,9 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Opens a data directory of each supported feature level, as the release that introduced the level wrote it. If this
  * test fails, users cannot upgrade: fix the code, and never replace a released fixture.
  *
- * <p>The fixture {@link #UPGRADED} has the same contents in the oldest formats. Release 1.0.0 created it. Release 2.2.0
- * then raised it to level 4 one level at a time, and used each feature at the first level that had it.
+ * <p>The fixture {@link #UPGRADED} has the same contents in the oldest formats. Its cluster started at level 1, used
+ * each feature at the first level that had it, and was raised to level 5 by release 3.0.0. A broker cannot distinguish
+ * such a directory from one that started at level 5, so it must read it.
  */
 @Tag("slow")
 @Timeout(120)
@@ -91,7 +92,7 @@ class DataFixtureTest {
     private static final int LAST_JOB = 1_000;
     private static final long RECOVERED_OFFSET = 1_000_000_000_000L;
 
-    private static final String UPGRADED = "upgraded-from-level-1";
+    private static final String UPGRADED = "upgraded-to-level-5";
 
     static Stream<String> fixtures() {
         IntStream levels = IntStream.rangeClosed(FeatureRange.SUPPORTED.min(), FeatureRange.SUPPORTED.max());
@@ -109,7 +110,7 @@ class DataFixtureTest {
             cluster.startBroker(1);
 
             assertThat(nameOf(client.admin().describeFeatures().level()))
-                    .isEqualTo(name.equals(UPGRADED) ? nameOf(4) : name);
+                    .isEqualTo(name.equals(UPGRADED) ? nameOf(5) : name);
             checkRecords(client);
             checkGroups(client);
             checkScheduledMessage(client);
@@ -123,11 +124,36 @@ class DataFixtureTest {
             checkRoleAndSeal(client);
             checkTiering(client);
             checkQuotas(client, name);
-            if (client.admin().describeFeatures().level() >= 5) {
+            if (!name.equals(UPGRADED)) {
                 assertThat(read(client, "recovered", RECOVERED_OFFSET + 1)).containsExactly(RECOVERED_OFFSET + ":kept");
                 assertThat(client.admin().describeTopic("orders").owner()).hasValue(OWNER);
             }
         }
+    }
+
+    @Test
+    void directoryBelowTheSupportedLevelsIsRefusedAndNotChanged() throws IOException {
+        try (EmbeddedCluster cluster = StoppedClusters.create(Map.of())) {
+            Path directory = StoppedClusters.dataDirectory(cluster);
+            unzip(fixture(nameOf(4)), directory);
+            Map<Path, Bytes> before = contentsOf(directory);
+
+            assertThatThrownBy(() -> cluster.startBroker(1))
+                    .hasMessageContainingAll(
+                            "feature level 4", "run release 3.0.0", "millrace cluster features upgrade");
+
+            assertThat(contentsOf(directory)).isEqualTo(before);
+        }
+    }
+
+    private static Map<Path, Bytes> contentsOf(Path directory) throws IOException {
+        Map<Path, Bytes> contents = new HashMap<>();
+        try (Stream<Path> files = Files.walk(directory)) {
+            for (Path file : files.toList()) {
+                contents.put(file, Files.isDirectory(file) ? Bytes.EMPTY : Bytes.wrap(Files.readAllBytes(file)));
+            }
+        }
+        return contents;
     }
 
     @Test
@@ -182,8 +208,7 @@ class DataFixtureTest {
             expected.put(
                     new QuotaEntity("User:alice", ""),
                     new Quota(OptionalLong.empty(), OptionalLong.empty(), OptionalInt.of(5)));
-        }
-        if (client.admin().describeFeatures().level() >= 5) {
+        } else {
             expected.put(OWNER_ENTITY, ONE_GIB);
         }
         assertThat(client.security().listAllQuotas()).isEqualTo(expected);

@@ -123,7 +123,7 @@ final class DeadLetterWriter {
 
     /**
      * Checks that the target's owner may read the source. The rights of the group's creator are not enough, because
-     * release 2.2.0 let a user name its own topic in a group that a super user had created.
+     * another user may have named its own topic in a group that a super user has created.
      */
     private Optional<String> denialOfTargetOwner(ShareEffect.WriteDeadLetters effect, String source) {
         return access.metadata()

@@ -215,8 +215,7 @@ public final class TransactionCoordinatorClient {
     }
 
     /**
-     * Aborts the open transaction of an id for an operator, or fails like {@link #verify}. The cluster must have
-     * feature level 5.
+     * Aborts the open transaction of an id for an operator, or fails like {@link #verify}.
      */
     public CompletionStage<TransactionReply.Described> forceAbort(
             String id, ProducerIdentity producer, Participants participants, long deadlineMillis) {

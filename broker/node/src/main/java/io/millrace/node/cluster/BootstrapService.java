@@ -134,7 +134,7 @@ public final class BootstrapService extends Setup {
                 endpoint(settings.http().advertised()),
                 settings.cluster().metadataVoters(),
                 directory.cluster(),
-                Optional.of(self),
+                self,
                 liveBrokers,
                 outdated,
                 Optional.of(metadataLog.last()),

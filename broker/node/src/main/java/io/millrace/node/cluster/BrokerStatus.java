@@ -5,6 +5,7 @@ import io.millrace.node.storage.ClusterRecord;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.transport.PeerId;
 import java.util.Collections;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -16,7 +17,7 @@ import java.util.TreeSet;
  * @param http its advertised HTTP address
  * @param configuredVoters its setting {@code cluster.metadata-voters}
  * @param cluster the cluster that its data directory belongs to; empty for a new directory
- * @param peer the address of its replication port; empty if it runs Millrace 1.0.0
+ * @param peer the address of its replication port
  * @param liveBrokers the number of serving brokers that it can reach, including itself
  * @param outdated whether its data directory is outdated, and waits to be reset
  * @param metadataEnd the last durable entry of its metadata log; empty if it runs Millrace 3.0.0
@@ -31,13 +32,14 @@ record BrokerStatus(
         Endpoint http,
         Set<Integer> configuredVoters,
         Optional<ClusterRecord> cluster,
-        Optional<PeerId> peer,
+        PeerId peer,
         int liveBrokers,
         boolean outdated,
         Optional<LogPosition> metadataEnd,
         Optional<String> objection) {
 
     BrokerStatus {
+        Objects.requireNonNull(peer, "peer");
         configuredVoters = Collections.unmodifiableSet(new TreeSet<>(configuredVoters));
     }
 

@@ -229,7 +229,7 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
     private boolean isConnected(Endpoint contact) {
         Optional<PeerId> last = Optional.ofNullable(responses.get(contact))
                 .filter(status -> status.cluster().isPresent())
-                .flatMap(BrokerStatus::peer);
+                .map(BrokerStatus::peer);
         return last.filter(peer -> peer.equals(connections.self())
                         || connections.routes().values().stream()
                                 .anyMatch(route -> route.peer().equals(peer)))

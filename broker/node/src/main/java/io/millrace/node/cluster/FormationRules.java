@@ -122,13 +122,6 @@ final class FormationRules {
         for (BrokerStatus peer : peers) {
             if (peer.hasReplacedClusterOf(self)) {
                 return new Refuse(peer.fencingMessage());
-            } else if (peer.peer().isEmpty()
-                    && self.liveBrokers() == 0
-                    && (self.cluster().isEmpty() || isCompatible(peer))
-                    && !isClusterServing()) {
-                return new Refuse(describe(peer)
-                        + " runs Millrace 1.0.0; stop all brokers, start them with release 2.2.0,"
-                        + " run 'millrace cluster features upgrade', and then start this release");
             }
         }
         if (self.cluster().isPresent()) {
@@ -227,7 +220,7 @@ final class FormationRules {
                 || isMajority(idsOf(present), newest(present).members().voters());
         DirectoryReplacement replacement = replacementIn(newest(present));
         return new Connect(
-                eligiblePeers().stream().flatMap(peer -> peer.peer().stream()).toList(),
+                eligiblePeers().stream().map(BrokerStatus::peer).toList(),
                 isClusterServing()
                         || responses.keySet().containsAll(contacts)
                         || searched.compareTo(WAIT_FOR_REFUSAL) >= 0,

@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -60,16 +59,12 @@ public final class UsageExchange {
         return latest.getOrDefault(key, Map.of());
     }
 
-    /** @param peersUnderstand whether the feature level allows reports; until then, only local amounts are known */
-    public Behavior<Runnable> behavior(BooleanSupplier peersUnderstand) {
+    public Behavior<Runnable> behavior() {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             PeerMessaging messaging = PeerMessaging.of(context.getSystem());
             messaging.register(SERVICE, Report.class, this::onReport);
-            Consumer<Report> send = report -> {
-                if (peersUnderstand.getAsBoolean()) {
-                    messaging.<Report>refsTo(SERVICE).values().forEach(peer -> peer.tell(report));
-                }
-            };
+            Consumer<Report> send =
+                    report -> messaging.<Report>refsTo(SERVICE).values().forEach(peer -> peer.tell(report));
             timers.startTimerWithFixedDelay(PeriodicTask.retrying(SERVICE, () -> runRound(send)), INTERVAL);
             return Behaviors.receiveMessage(round -> {
                 round.run();

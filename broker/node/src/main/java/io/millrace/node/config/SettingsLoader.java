@@ -60,13 +60,6 @@ public final class SettingsLoader {
     private static final Pattern SERVICE_LINK = Pattern.compile(
             "(.+?)_(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT|PORT_[0-9]+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?)");
 
-    /** Settings of earlier versions, with the action that the operator must take. */
-    private static final Map<String, String> REMOVED = Map.of(
-            "millrace.client.native-port",
-            "every client now uses millrace.client.port; delete the setting and close the old port",
-            "millrace.client.advertised-native-port",
-            "every client now uses millrace.client.advertised-port; delete the setting and its port mapping");
-
     private final List<String> problems = new ArrayList<>();
     private final Config reference = BuiltInDefaults.forActorSystem();
     /** The default value of every setting under {@code millrace}, by key. */
@@ -239,11 +232,7 @@ public final class SettingsLoader {
             String key = listenerKey(variable.toLowerCase(Locale.ROOT).replace('_', '-'))
                     .orElse(keyOf.get(variable));
             if (key == null) {
-                problems.add(REMOVED.keySet().stream()
-                        .filter(removed -> variableOf(removed).equals(variable))
-                        .findFirst()
-                        .map(removed -> unknown(removed, origin))
-                        .orElseGet(() -> "unknown " + origin + didYouMean(variable, keyOf.keySet())));
+                problems.add("unknown " + origin + didYouMean(variable, keyOf.keySet()));
             } else {
                 config = config.withValue(key, parse(key, entry.getValue(), origin));
             }
@@ -320,9 +309,7 @@ public final class SettingsLoader {
     }
 
     private String unknown(String key, String origin) {
-        if (REMOVED.containsKey(key)) {
-            return key + " has been removed: " + REMOVED.get(key) + " (" + origin + ")";
-        }
+
         return "unknown setting " + key + " (" + origin + ")" + didYouMean(key, known.keySet());
     }
 

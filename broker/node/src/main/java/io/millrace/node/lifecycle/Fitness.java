@@ -7,6 +7,6 @@ enum Fitness {
     CAN_FOLLOW,
     /** The broker's disk is full. */
     CANNOT_APPEND,
-    /** The broker is unreachable, or runs release 2.2.0, which does not report its fitness. */
+    /** The broker is unreachable, or has not reported its fitness yet. */
     UNKNOWN
 }

@@ -10,14 +10,12 @@ import java.nio.ByteBuffer;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A {@link ReportBatch} as it is sent between brokers.
  *
  * @param sender the address of the sender, which changes when its broker restarts
- * @param occupancy {@code NORMAL} unless the sender is crowded. Release 2.2.0 sends several other values.
- * @param fitness null from release 2.2.0
+ * @param occupancy {@code HIGH} if the sender is crowded, and otherwise {@code NORMAL}
  * @param reports for each group: int64 topic id, int32 partition, int8 kind, int64 index, int64 term
  */
 @SerialName("passivation.reports")
@@ -27,7 +25,7 @@ record ReportMessage(
         long round,
         boolean response,
         String occupancy,
-        @Nullable Fitness fitness,
+        Fitness fitness,
         ByteBuffer reports)
         implements ReplicaManager.Command, JacksonSerializable {
     /** The name under which each broker receives these messages. */
@@ -65,7 +63,7 @@ record ReportMessage(
                         local.id, kind < KINDS.size() ? new MemberReport(KINDS.get(kind), last) : MemberReport.UNKNOWN);
             }
         }
-        var status = new BrokerStatus(fitness == null ? Fitness.UNKNOWN : fitness, !"NORMAL".equals(occupancy));
+        var status = new BrokerStatus(fitness, !"NORMAL".equals(occupancy));
         return new ReportBatch(round, response, status, known);
     }
 }

@@ -37,7 +37,7 @@ public final class ProducerMemoryMonitor extends AbstractBehavior<ProducerMemory
      * A broker's {@link ProducerMemory#shares}.
      *
      * @param bytes the share of the topics without an owner, or {@link ProducerMemory#UNLIMITED}
-     * @param byOwner the shares of the owners. There are none below feature level 5.
+     * @param byOwner the shares of the owners
      */
     @SerialName("producer-memory.share")
     record BrokerShare(

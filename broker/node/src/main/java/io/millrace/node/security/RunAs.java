@@ -10,7 +10,7 @@ import io.millrace.protocol.security.Principal;
  * @param mechanism see {@link Session#mechanism}
  */
 public record RunAs(Owner owner, String host, String mechanism) {
-    /** Work that was set up without security, or by release 1.0.0. It has all rights, and the anonymous quota. */
+    /** Work that was set up without security. It has all rights, and the anonymous quota. */
     public static final RunAs NONE = new RunAs(Owner.NONE, "", "");
 
     public Principal principal() {

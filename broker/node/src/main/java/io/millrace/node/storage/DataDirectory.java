@@ -32,6 +32,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
@@ -48,6 +49,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
+import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -73,6 +75,9 @@ public final class DataDirectory implements AutoCloseable {
     private static final String CHECKSUM = "checksum";
     private static final int PID_DIGITS_MAX = 20;
     private static final String RECOVERY_INTENT = "recovery.intent";
+
+    /** Release 3.0.0 records this level when it registers, and that of a new cluster only a moment later. */
+    private static final int REGISTRATION_LEVEL_OF_3_0_0 = 4;
 
     private final Path path;
     private final FileChannel lockChannel;
@@ -517,8 +522,7 @@ public final class DataDirectory implements AutoCloseable {
             }
             int level = json.path("featureLevel").asInt(FeatureRange.INITIAL_LEVEL);
             Optional<String> conflict = FeatureRange.SUPPORTED.conflictWith(level);
-            // Until its registration, a directory has served no partition, and may not know the cluster's level yet.
-            if (conflict.isPresent() && (json.hasNonNull("registeredAt") || level > FeatureRange.SUPPORTED.max())) {
+            if (conflict.isPresent() && (level > FeatureRange.SUPPORTED.max() || !isNew(path, json, level))) {
                 throw new InvalidSettingsException(List.of("cannot use " + directory + ": " + conflict.get()));
             }
             JsonNode version = json.path("formatVersion");
@@ -536,6 +540,22 @@ public final class DataDirectory implements AutoCloseable {
                     e);
         }
         return Optional.of(metadata);
+    }
+
+    /**
+     * Returns whether the directory has served no partition, and may not have recorded the cluster's level yet. The
+     * broker then checks the level of the metadata, when it has caught up.
+     */
+    private static boolean isNew(Path path, JsonNode json, int level) throws IOException {
+        return !json.hasNonNull("registeredAt") || (level == REGISTRATION_LEVEL_OF_3_0_0 && !hasPartitions(path));
+    }
+
+    private static boolean hasPartitions(Path path) throws IOException {
+        try (Stream<Path> logs = Files.list(replicasIn(path))) {
+            return logs.anyMatch(log -> !log.endsWith(METADATA_LOG));
+        } catch (NoSuchFileException e) {
+            return false;
+        }
     }
 
     private static Optional<DirectoryMetadata> readAndCheck(BrokerSettings settings) throws IOException {
@@ -594,7 +614,6 @@ public final class DataDirectory implements AutoCloseable {
 
     private static void write(Path path, DirectoryMetadata metadata) throws IOException {
         ObjectNode fields = JSON.valueToTree(metadata);
-        fields.put("hasReplicaTable", true); // Without it, release 2.2.0 would not notice a lost replica table.
         writeJson(path, "broker.json", fields.put(CHECKSUM, checksum(fields)));
     }
 

@@ -275,18 +275,6 @@ class FormationRulesTest {
     }
 
     @Test
-    void brokerOfTheFirstReleaseIsRefused() throws Exception {
-        ObjectNode json = BootstrapService.JSON.valueToTree(bound(2, OURS));
-        json.remove(List.of("peer", "liveBrokers")).putArray("members");
-        BrokerStatus old = BootstrapService.JSON.treeToValue(json, BrokerStatus.class);
-
-        assertThat(refusal(next(bound(1, OURS), old))).contains("broker 2", "1.0.0", "stop all brokers");
-        assertThat(next(bound(1, OURS), old, bound(3, OURS, 3)))
-                .as("it cannot stop an upgraded cluster")
-                .isEqualTo(connectTo(3));
-    }
-
-    @Test
     void seedOfAnotherClusterStopsOnlyBrokerThatKnowsNoPeers() {
         seeds = Set.of(7);
         assertThat(refusal(next(bound(2, cluster("ours", 10, Set.of(2), 2)), bound(7, OTHER, 7))))

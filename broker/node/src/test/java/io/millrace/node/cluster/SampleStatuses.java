@@ -43,7 +43,7 @@ final class SampleStatuses {
                 http(broker),
                 voters,
                 cluster,
-                Optional.of(peer(broker)),
+                peer(broker),
                 liveBrokers,
                 false,
                 Optional.of(cluster.isPresent() ? new LogPosition(10, 1) : LogPosition.ZERO),

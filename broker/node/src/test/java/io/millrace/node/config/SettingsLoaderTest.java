@@ -317,17 +317,6 @@ class SettingsLoaderTest {
     }
 
     @Test
-    void removedSettingIsReportedWithItsRemedyFromEverySource(@TempDir Path directory) throws IOException {
-        assertThat(problems(
-                        Optional.of(write(directory, "millrace.client { native-port = 9093 }")),
-                        Map.of("MILLRACE_CLIENT_NATIVE_PORT", "9093"),
-                        Map.of("millrace.client.advertised-native-port", "9093")))
-                .hasSize(3)
-                .allSatisfy(problem -> assertThat(problem)
-                        .contains("native-port has been removed", "now uses millrace.client.", "delete the setting"));
-    }
-
-    @Test
     void missingOrMalformedFileIsAnError(@TempDir Path directory) throws IOException {
         assertThat(problems(Optional.of(directory.resolve("no.conf")), Map.of(), Map.of()))
                 .singleElement()

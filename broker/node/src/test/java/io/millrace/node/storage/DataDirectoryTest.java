@@ -108,6 +108,24 @@ class DataDirectoryTest {
         }
     }
 
+    /** Release 3.0.0 leaves level 4 if the first broker of a new cluster crashes just after its registration. */
+    @Test
+    void registeredDirectoryOfLevel4IsRefusedOnlyIfItHasPartitions() throws IOException {
+        try (DataDirectory directory = open(root, 1, "c")) {
+            directory.bind(CLUSTER);
+            directory.register(3);
+        }
+        Path file = root.resolve("broker.json");
+        Files.writeString(
+                file,
+                Files.readString(file).replace("checksum", "ignored").replaceAll("Level\" : \\d+", "Level\" : 4"));
+        Files.createDirectories(root.resolve("replicas/__metadata-0~0"));
+        open(root, 1, "c").close();
+
+        Files.createDirectories(root.resolve("replicas/orders-0~9"));
+        assertThatThrownBy(() -> open(root, 1, "c")).hasMessageContainingAll("feature level 4", "run release 3.0.0");
+    }
+
     @Test
     void votersThatConflictWithClusterAreRefused() {
         DataDirectory.open(settings(root, 1, "c", "1")).close();

@@ -1,7 +1,6 @@
 package io.millrace.requests.admin;
 
 import io.millrace.controller.api.PartitionAllowance;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.ListEdits;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSetting;
@@ -259,10 +258,7 @@ public final class AdminApi {
         if (owner.isEmpty()) {
             return topicMemory.allowance(topic, partitions, access.owner(context));
         }
-        // A controller of an earlier release would ignore the assignment.
-        int level = topics.metadata().featureLevel();
-        Optional<String> problem = FeatureRange.refusal("assigning an owner", FeatureRange.OWNERSHIP_LEVEL, level)
-                .or(() -> problemOfOwner(owner));
+        Optional<String> problem = problemOfOwner(owner);
         if (problem.isPresent()) {
             throw new RequestError.InvalidRequest("owner", problem.get()).asException();
         }

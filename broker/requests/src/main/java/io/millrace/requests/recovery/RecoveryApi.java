@@ -1,6 +1,5 @@
 package io.millrace.requests.recovery;
 
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.cluster.controller.MetadataReader;
@@ -117,9 +116,7 @@ public final class RecoveryApi {
 
     /** Returns the partitions in the order of the request, each with its {@code min_end_offset}. */
     private Map<PartitionTarget, Long> validate(RecoverPartitionsRequest request) {
-        FeatureRange.refusalOfRecovery(topics.metadata().featureLevel()).ifPresent(problem -> {
-            throw new RequestError.InvalidRequest("partitions", problem).asException();
-        });
+
         if (request.getPartitionsCount() > PARTITIONS_MAX) {
             throw new RequestError.InvalidRequest(
                             "partitions",

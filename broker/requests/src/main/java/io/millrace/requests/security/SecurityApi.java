@@ -69,7 +69,6 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
-import java.util.function.IntSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -95,7 +94,6 @@ public final class SecurityApi {
 
     private final AccessControl access;
     private final Supplier<SecurityMetadata> metadata;
-    private final IntSupplier featureLevel;
     private final ControllerClient controller;
     private final RequestTimeouts timeouts;
     private final SecuritySettings settings;
@@ -106,14 +104,12 @@ public final class SecurityApi {
     public SecurityApi(
             AccessControl access,
             Supplier<SecurityMetadata> metadata,
-            IntSupplier featureLevel,
             ControllerClient controller,
             RequestTimeouts timeouts,
             SecuritySettings settings,
             Function<CertificateId, Optional<Integer>> liveBrokerUsing) {
         this.access = access;
         this.metadata = metadata;
-        this.featureLevel = featureLevel;
         this.controller = controller;
         this.timeouts = timeouts;
         this.settings = settings;
@@ -312,7 +308,7 @@ public final class SecurityApi {
         details.remove("client");
         return access.change(context, Operation.ALTER_CONFIGS, Resource.CLUSTER, "alter-quota", details, () -> {
             QuotaEntity entity = SecurityConversions.entity(request);
-            Quota limits = SecurityConversions.supported(SecurityConversions.limits(request), featureLevel.getAsInt());
+            Quota limits = SecurityConversions.limits(request);
             return submit(new SecurityChange.AlterEntityQuota(entity, limits), "", context)
                     .thenApply(done -> {
                         Quota quota = metadata.get()

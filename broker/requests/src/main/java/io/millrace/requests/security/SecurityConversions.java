@@ -1,6 +1,5 @@
 package io.millrace.requests.security;
 
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.User;
 import io.millrace.node.error.RequestError;
 import io.millrace.protocol.protobuf.AclConversions;
@@ -27,7 +26,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -126,18 +124,6 @@ final class SecurityConversions {
             throw new RequestError.InvalidRequest("quota", "sets no limit; use 0 to remove a limit").asException();
         }
         return limits;
-    }
-
-    /**
-     * Returns a change that all brokers can decode. Below its feature level, a storage limit is refused, and the
-     * removal of one is dropped, because there is none.
-     */
-    static Quota supported(Quota change, int featureLevel) {
-        Optional<String> refusal = FeatureRange.refusal("a storage quota", FeatureRange.OWNERSHIP_LEVEL, featureLevel);
-        if (refusal.isPresent() && change.storageBytes().orElse(0) > 0) {
-            throw new RequestError.InvalidRequest("storage_bytes", refusal.get()).asException();
-        }
-        return refusal.isPresent() ? change.withStorageBytes(OptionalLong.empty()) : change;
     }
 
     static UserListing listing(User user) {

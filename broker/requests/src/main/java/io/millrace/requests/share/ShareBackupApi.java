@@ -106,7 +106,7 @@ public final class ShareBackupApi {
                     .as(Owner.NONE) // the super user must not become the owner of the restored group
                     .sendOrCreate(command(group).setImportState(state), backend.deadline(caller))
                     .thenApply(reply -> reply.getImported().toBuilder()
-                            .setSupportsLanes(true)
+                            .setSupportsLanes(true) // A client of release 3.0.0 fails without it.
                             .build());
         });
     }

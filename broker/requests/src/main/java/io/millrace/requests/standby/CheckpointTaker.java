@@ -3,7 +3,6 @@ package io.millrace.requests.standby;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.InheritedSettings;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.Fence;
@@ -172,9 +171,7 @@ final class CheckpointTaker {
 
     /** Runs after the pause. The links may include later commits, which can only make a standby hold back more. */
     private CompletionStage<Void> readLinks() {
-        if (first.featureLevel() < FeatureRange.OWNERSHIP_LEVEL) {
-            return completedFuture(null);
-        } else if (first.topic(TopicName.TRANSACTIONS).isEmpty()) {
+        if (first.topic(TopicName.TRANSACTIONS).isEmpty()) {
             setLinks(TransactionLinks.getDefaultInstance());
             return completedFuture(null);
         } else if (request.getLinksSince().isEmpty()) {
@@ -274,9 +271,7 @@ final class CheckpointTaker {
                                 reason -> unreadableLogs.putIfAbsent(it.key().topicId(), reason)))
                 .thenRunAsync(
                         () -> {
-                            // The tools of earlier releases cannot read a backup that has owners.
-                            boolean withOwners = metadata.featureLevel() >= FeatureRange.OWNERSHIP_LEVEL;
-                            topics.forEach(topic -> addTopic(topic, withOwners ? topic.owner() : "", logs));
+                            topics.forEach(topic -> addTopic(topic, logs));
                             metadata.brokerSettings()
                                     .overridesOf(OptionalInt.empty())
                                     .forEach((key, value) -> {
@@ -317,12 +312,12 @@ final class CheckpointTaker {
         });
     }
 
-    private void addTopic(TopicMetadata topic, String owner, Map<PartitionKey, Checkpoint.Log> logs) {
+    private void addTopic(TopicMetadata topic, Map<PartitionKey, Checkpoint.Log> logs) {
         var added = result.addTopicsBuilder()
                 .setName(topic.name())
                 .setId(Long.toString(topic.id()))
                 .setUuid(topic.uuid().toString())
-                .setOwner(owner)
+                .setOwner(topic.owner())
                 .setReplicationFactor(topic.effectiveReplicationFactor())
                 .putAllSettings(topic.settings())
                 .putAllInherited(topic.effectiveSettings())

@@ -2,7 +2,6 @@ package io.millrace.requests.transaction;
 
 import static io.millrace.requests.transaction.TransactionalProducer.checkId;
 
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.format.TransactionCommand;
 import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.group.state.SubscriptionPatterns;
@@ -393,8 +392,7 @@ public final class TransactionApi {
     public CompletionStage<List<ActiveProducer>> describeProducers(
             String topic, int partition, RequestContext context) {
         access.require(context, Operation.READ, Resource.topic(topic));
-        boolean withTimestamps = topics.metadata().featureLevel() >= FeatureRange.PRODUCER_TIMESTAMPS_LEVEL;
-        var request = new PartitionRequest.DescribeProducers(withTimestamps);
+        var request = new PartitionRequest.DescribeProducers(/* withTimestamps= */ true);
         return gateway.as(access.owner(context), context.listener())
                 .send(target(topic, partition), request, deadline(context))
                 .response()
@@ -416,7 +414,7 @@ public final class TransactionApi {
      *
      * <p>Fails with {@code PRODUCER_FENCED} if the epoch is not current, and with {@code INVALID_TRANSACTION_STATE} or
      * {@code TRANSACTION_ABORTED} if no coordinator has such a transaction open. Also fails with {@code UNKNOWN_TOPIC},
-     * {@code UNKNOWN_PARTITION}, {@code POLICY_VIOLATION} below feature level 5, or if any coordinator is unavailable.
+     * {@code UNKNOWN_PARTITION}, or if any coordinator is unavailable.
      *
      * @param markers must be exactly one abort marker. Finding its producer scans all transactional ids, so more would
      *     be too expensive
@@ -448,11 +446,7 @@ public final class TransactionApi {
 
     private CompletionStage<TransactionReply.Described> abort(
             Optional<String> id, Marker marker, long deadline, RequestContext context) {
-        int level = topics.metadata().featureLevel();
-        FeatureRange.refusal("an abort by producer id", FeatureRange.CHECKED_ABORT_LEVEL, level)
-                .ifPresent(problem -> {
-                    throw new RequestError.PolicyViolation(problem).asException();
-                });
+
         NamedPartition partition = marker.partition();
         PartitionKey key = target(partition.topic(), partition.partition()).key();
         if (id.isEmpty()) {

@@ -44,7 +44,7 @@ final class BoundedPattern implements RegularExpression {
     private String problem = "it has more than " + LENGTH_MAX + " characters";
     private final String source;
 
-    /** @param fallbackMemory a separate limit, because reaching it must not invalidate a schema of release 2.0.0 */
+    /** @param fallbackMemory a separate limit, because reaching it must not invalidate a registered schema */
     BoundedPattern(String source, Budget memory, Budget fallbackMemory) {
         String text = ESCAPE.matcher(source).replaceAll(BoundedPattern::translate);
         this.source = source;

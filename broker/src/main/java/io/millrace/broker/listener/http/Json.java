@@ -40,7 +40,7 @@ final class Json {
             .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
             .enable(SerializationFeature.INDENT_OUTPUT);
 
-    /** A response has every field, including those that are omitted between brokers for older versions. */
+    /** A response has every field, including those that are omitted between brokers while they are unused. */
     private static final class AllProperties extends JacksonAnnotationIntrospector {
         private static final long serialVersionUID = 1;
 

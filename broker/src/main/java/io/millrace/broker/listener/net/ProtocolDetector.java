@@ -28,11 +28,6 @@ final class ProtocolDetector extends ChannelInboundHandlerAdapter {
     /** Any text will do: a TLS client reports a response that is not a TLS record as a plaintext server. */
     private static final String TLS_RESPONSE = "This port does not use TLS.\n";
 
-    /** How Java clients up to 2.2.0 start their own protocol. They use gRPC if the response starts differently. */
-    private static final String OLD_CLIENT_PREFIX = "MLRC";
-
-    private static final String OLD_CLIENT_RESPONSE = "Use gRPC.\n";
-
     private final List<ClientProtocol> protocols;
     private final ClientConnection connection;
     private final Consumer<ClientProtocol> onDetected;
@@ -76,11 +71,7 @@ final class ProtocolDetector extends ChannelInboundHandlerAdapter {
     }
 
     private void reject(ChannelHandlerContext context) {
-        if (prefix.toString(US_ASCII).equals(OLD_CLIENT_PREFIX)) {
-            // The client closes the connection, or else the handshake deadline does. Closing it here, with unread
-            // input, would cause a TCP reset that can discard the response.
-            var unused = context.writeAndFlush(Unpooled.copiedBuffer(OLD_CLIENT_RESPONSE, US_ASCII));
-        } else if (HTTP1_PREFIXES.contains(prefix.toString(US_ASCII))) {
+        if (HTTP1_PREFIXES.contains(prefix.toString(US_ASCII))) {
             // The socket's send buffer is empty, so the response is written before the connection is closed.
             var unused = context.writeAndFlush(Unpooled.copiedBuffer(HTTP1_RESPONSE, US_ASCII));
             connection.close(CloseCause.UNKNOWN_PROTOCOL, "it sent HTTP/1, which is served on millrace.http.port");

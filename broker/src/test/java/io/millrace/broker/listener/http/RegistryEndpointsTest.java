@@ -163,7 +163,7 @@ class RegistryEndpointsTest extends SingleBrokerTestBase {
         assertThat(ok("POST /subjects/pq/versions?normalize=true " + sorted))
                 .isEqualTo(ok("POST /subjects/qp/versions?normalize=true " + unsorted));
 
-        // Release 2.0.0 stored this order even with normalize.
+        // A schema that is stored in another order is still found with normalize.
         JsonNode old = ok("POST /subjects/old/versions " + unsorted);
         assertThat(ok("POST /subjects/old/versions?normalize=true " + unsorted)).isEqualTo(old);
         refused(40403, "POST /subjects/old " + sorted);

@@ -80,7 +80,7 @@ class KafkaConnectionTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"PRI ", "MLRC", "GET ", "POST", "\026\003\001\002", "\0\0\0\0"})
+    @ValueSource(strings = {"PRI ", "ABCD", "GET ", "POST", "\026\003\001\002", "\0\0\0\0"})
     void otherProtocolsAreNotDetectedAsKafka(String prefix) {
         assertThat(server.protocol.matches(Unpooled.copiedBuffer(prefix, StandardCharsets.US_ASCII)))
                 .isFalse();

@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.kafka;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
@@ -43,10 +42,9 @@ class KafkaProtocolFuzzTest {
             }
         }
         int responses = 0;
-        // Other protocols get a response in plain text. A Java client of 2.2.0 is then left to close its connection.
+        // Other protocols get a response in plain text.
         boolean isKafka = server.registry.closeCount(CloseCause.UNKNOWN_PROTOCOL) == 0
-                && server.registry.closeCount(CloseCause.TLS_MISMATCH) == 0
-                && !new String(input, ISO_8859_1).startsWith("MLRC", 1);
+                && server.registry.closeCount(CloseCause.TLS_MISMATCH) == 0;
         for (; isKafka && client.received().isReadable(); responses++) {
             client.receiveFrame();
         }

@@ -132,28 +132,6 @@ class ClientTlsTest implements ClientProtocol {
         assertClosed(server, CloseCause.TLS_MISMATCH);
     }
 
-    /** Such a client offers no ALPN, and uses gRPC if the first four bytes of the response differ from its own. */
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void clientOfRelease220IsSentToGrpcWithoutCountingAsAnError(boolean usesTls) {
-        EmbeddedChannel server = usesTls ? accept(Runnable::run) : accept(Optional.empty());
-        EmbeddedChannel client = usesTls ? client(TLS_13, Optional.empty()) : new EmbeddedChannel();
-        exchange(client, server);
-        for (String part : List.of("ML", "RC", "its handshake")) {
-            client.writeOutbound(Unpooled.copiedBuffer(part, StandardCharsets.US_ASCII));
-            exchange(client, server);
-        }
-
-        assertThat(client.inboundMessages())
-                .map(part -> ((ByteBuf) part).toString(StandardCharsets.US_ASCII))
-                .containsExactly("Use gRPC.\n");
-        assertThat(server.isOpen()).as("a reset could discard the response").isTrue();
-        server.pipeline().fireExceptionCaught(new IOException("Connection reset"));
-        server.runPendingTasks();
-        assertThat(server.isOpen()).isFalse();
-        assertThat(CloseCause.values()).allMatch(cause -> registry.closeCount(cause) == 0);
-    }
-
     @Test
     void expiredClientCertificateGetsAnAlert() {
         EmbeddedChannel server = accept(Runnable::run);

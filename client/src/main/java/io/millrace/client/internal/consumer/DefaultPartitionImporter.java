@@ -200,7 +200,7 @@ public final class DefaultPartitionImporter implements PartitionImporter {
         return RecordBatch.at(Bytes.wrap(bytes), 0);
     }
 
-    /** Stored batches use the faster produce stream. Other batches use a unary call, as release 2.1.0 does. */
+    /** Stored batches use the faster produce stream. Other batches use a unary call. */
     private void send(List<RecordBatch> batches, boolean isStoredForm) {
         List<ByteString> parts =
                 batches.stream().map(batch -> ByteStrings.wrap(batch.bytes())).toList();

@@ -41,7 +41,6 @@ import org.slf4j.LoggerFactory;
  */
 final class DefaultHalfMessageProducer implements HalfMessageProducer {
     private static final Logger LOG = LoggerFactory.getLogger(DefaultHalfMessageProducer.class);
-    /** Short, because a broker of release 2.1.0 returns checks even to a poll that only waits. */
     private static final Duration POLL_WAIT = Duration.ofSeconds(1);
 
     private static final Duration POLL_BACKOFF = Duration.ofSeconds(1);

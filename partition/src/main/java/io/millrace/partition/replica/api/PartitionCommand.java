@@ -260,7 +260,7 @@ public sealed interface PartitionCommand extends ReplicaMessage {
      * Lists the producers that the leader tracks. Replies: {@link PartitionReply.Producers},
      * {@link PartitionReply.NotLeader}, {@link PartitionReply.ReplicaFailed}.
      *
-     * @param withTimestamps whether the reply has the timestamps of open transactions; needs feature level 5
+     * @param withTimestamps whether the reply has the timestamps of open transactions
      */
     record DescribeProducers(long requestId, boolean withTimestamps, ActorRef<PartitionReply> replyTo)
             implements Request {}

@@ -170,7 +170,7 @@ public sealed interface PartitionReply {
      * The records are only in the object store, and could not be read from it.
      *
      * @param damaged whether an object is missing or corrupt; otherwise a retry may succeed
-     * @param localStartOffset the first offset that the replica reads from its own disk, or 0 from release 2.2.0
+     * @param localStartOffset the first offset that the replica reads from its own disk
      */
     @SerialName("partition.remote-read-failed")
     record RemoteReadFailed(long requestId, boolean damaged, String problem, long localStartOffset)

@@ -73,7 +73,7 @@ final class ProducerWireFormat {
         };
     }
 
-    /** Returns whether the list needs the layout of feature level 5. */
+    /** Returns whether the list needs the layout with timestamps. */
     static boolean hasTimestamps(List<ProducerDescription> producers) {
         return producers.stream().anyMatch(producer -> producer.openTimestampMillis() != -1);
     }

@@ -35,7 +35,7 @@ public record ReplicaSummary(
     /** The time of work that is due as soon as the cluster's time is known. */
     public static final long OVERDUE = 1;
 
-    /** The format of release 2.2.0, which has no open transactions. */
+    /** The format for a replica without open transactions. */
     private static final byte BASIC_VERSION = 1;
 
     private static final byte TRANSACTIONS_VERSION = 2;

@@ -142,8 +142,8 @@ public final class ReplicaCompaction {
     }
 
     /**
-     * Returns a last stable offset that no power failure can lower. Under a relaxed flush policy, a broker of release
-     * 2.0.0 can lose a marker although the records of its transaction were fsynced.
+     * Returns a last stable offset that no power failure can lower. Compaction must not act on the outcome of a
+     * transaction until a majority has fsynced its marker.
      */
     private long updateFlushedStableOffset() {
         long flushedIndex = replica.quorumFlushedIndex();

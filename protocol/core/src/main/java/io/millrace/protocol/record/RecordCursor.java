@@ -176,8 +176,8 @@ public final class RecordCursor {
     }
 
     /**
-     * Decodes the headers on each call. Logs of version 1.0.0 can have malformed UTF-8 in a key. It becomes {@code ?},
-     * because U+FFFD would triple the size of a copy.
+     * Decodes the headers on each call. Malformed UTF-8 in a stored key becomes {@code ?}, because
+     * U+FFFD would triple the size of a copy.
      */
     public List<Header> headers() {
         if (headerCount == 0) {

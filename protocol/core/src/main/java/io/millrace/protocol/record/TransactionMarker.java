@@ -15,8 +15,7 @@ import java.util.List;
  * @param transactionNumber the number that the coordinator gave the transaction, from 1; negative in a marker that was
  *     created by {@link #resolving}
  * @param withOffsets whether the transaction also commits the offsets of a consumer group. Its records are then the
- *     output of a pipeline, which may repeat it after a failover. Always false in the markers of release 2.1.0 and
- *     earlier.
+ *     output of a pipeline, which may repeat it after a failover.
  */
 public record TransactionMarker(
         long producerId, short epoch, long transactionNumber, boolean commit, boolean withOffsets) {

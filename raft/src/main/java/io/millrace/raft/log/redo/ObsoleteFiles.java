@@ -11,10 +11,7 @@ import java.util.List;
  * therefore rise across all runs, and the table stores the last deleted one. Thread-safe.
  */
 final class ObsoleteFiles {
-    /**
-     * The number before the first file. Release 2.2.0 keeps the row after a rollback, but starts at 1 in each run. Its
-     * files are below this number, and are never taken for obsolete ones.
-     */
+    /** The number before the first file. A file with a lower number is never taken for an obsolete one. */
     private static final long NUMBER_BASE = 1_000_000_000_000L;
 
     private final ReplicaTable.Row row;

@@ -41,7 +41,7 @@ public final class DirectoryAge {
      * @param own the sender's position, or {@link DirectoryPosition#NONE} if it does not announce one yet
      */
     public record Report(DirectoryPosition stored, DirectoryPosition own) {
-        /** Stands for the report of release 2.2.0, which sends none. */
+        /** A report that says nothing about either directory. */
         public static final Report NONE = new Report(DirectoryPosition.NONE, DirectoryPosition.NONE);
     }
 

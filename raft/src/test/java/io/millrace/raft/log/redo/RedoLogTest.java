@@ -89,9 +89,8 @@ class RedoLogTest {
         assertThatThrownBy(append.durable()::join).hasMessageContaining("the redo log was not replayed");
     }
 
-    /** After a rollback, release 2.2.0 keeps the table's row, but numbers its files from 1. */
     @Test
-    void deletedFileIsObsoleteButOneOfTheOlderReleaseIsNot() throws IOException {
+    void deletedFileIsObsoleteButOneBelowTheFirstNumberIsNot() throws IOException {
         append(open(storage, "a"));
         String deleted = RedoFile.names(redo.storage).get(0);
         ObsoleteFiles obsolete = new ObsoleteFiles(redo.table);

@@ -3,7 +3,6 @@ package io.millrace.coordinator.group.state;
 import static io.millrace.coordinator.group.state.GroupMessages.rejected;
 
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.format.GroupCommand;
@@ -558,7 +557,6 @@ public final class GroupStateMachine
             ClusterMetadata metadata, long nowMillis) {
         readOnly = !metadata.role().acceptsWrites();
         gaps = metadata.offsetGaps();
-        transactions.storesOwners = metadata.featureLevel() >= FeatureRange.OWNERSHIP_LEVEL;
         TopicsSnapshot now = snapshots.of(metadata);
         if (topics != TopicsSnapshot.NONE && now.hasSameTopics(topics) && security.equals(metadata.security())) {
             return StateChange.none();

@@ -60,9 +60,6 @@ final class TransactionalOffsets {
     /** The markers of each owner, oldest first. */
     private final Map<Owner, Set<Producer>> markersByOwner = new LinkedHashMap<>();
 
-    /** Whether the feature level allows a marker to name its owner. */
-    boolean storesOwners;
-
     private final long wallOffsetMillis;
 
     TransactionalOffsets(GroupTable table, long nowMillis, long wallMillis) {
@@ -156,7 +153,7 @@ final class TransactionalOffsets {
                 .setProducerId(end.getProducerId())
                 .setTransactionNumber(end.getTransactionNumber())
                 .setWrittenMillis(decision.nowMillis + wallOffsetMillis)
-                .setAccount(storesOwners ? end.getAccount() : "")
+                .setAccount(end.getAccount())
                 .build();
         decision.emit(GroupRecords.marker(group, marker));
         // Shares the table's copy of the name.

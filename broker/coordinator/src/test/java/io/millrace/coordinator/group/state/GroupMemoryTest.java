@@ -4,8 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.millrace.common.memory.MemoryPool;
-import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicFixtures;
 import io.millrace.coordinator.classic.ClassicMessages;
@@ -47,7 +45,7 @@ class GroupMemoryTest {
     @BeforeEach
     void joinPool() {
         machine.capacities().forEach(capacity -> capacity.join(pool));
-        setFeatureLevel(FeatureRange.OWNERSHIP_LEVEL);
+        setPartitions(4);
     }
 
     @Test
@@ -236,37 +234,6 @@ class GroupMemoryTest {
                         GroupMessages.partitionOffset(new PartitionKey(7, i), "t", new OffsetAndMetadata(1, metadata)))
                 .toList();
         return GroupFixtures.commit(group, "", -1, offsets, true);
-    }
-
-    @Test
-    void markerNamesNoOwnerDuringARollingUpgrade() {
-        setFeatureLevel(FeatureRange.OWNERSHIP_LEVEL - 1);
-
-        accept(Owner.NONE, marker("g", 1, EVE));
-
-        assertThat(table.transactions("g").marker(1).orElseThrow().getAccount()).isEmpty();
-    }
-
-    private void setFeatureLevel(int level) {
-        ClusterMetadata empty = ClusterMetadata.EMPTY;
-        machine.metadataChanged(
-                new ClusterMetadata(
-                        empty.clusterId(),
-                        0,
-                        empty.controllerId(),
-                        empty.brokers(),
-                        empty.draining(),
-                        empty.topics(),
-                        empty.brokerSettings(),
-                        false,
-                        empty.quorum(),
-                        empty.security(),
-                        level,
-                        empty.members(),
-                        empty.role(),
-                        0),
-                0);
-        setPartitions(4);
     }
 
     private void setPartitions(int count) {

@@ -136,7 +136,7 @@ class ShareBackupsTest {
     }
 
     @Test
-    void authorOfTheDeadLetterTopicIsCopiedUntilAnEarlierReleaseChangesTheTopic() {
+    void authorOfTheDeadLetterTopicIsCopiedWhileItMatchesTheTopic() {
         RunAs eve = new RunAs(new Owner("User:eve", false), "10.0.0.1", "password");
         var named = source.header().toBuilder().putOverrides("dead.letter.topic", "letters");
         source.write(ShareGroupState.withAuthor(named, Optional.of(CommonMessages.encode(eve))));

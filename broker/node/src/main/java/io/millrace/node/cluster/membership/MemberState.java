@@ -14,7 +14,7 @@ import java.util.List;
  * @param settled whether it is not shutting down, has working links to all live brokers, and leads no partition that
  *     lags on one of them
  * @param lacksStore whether it has no object store for tiered topics
- * @param catchingUp whether some of its replicas have not caught up since its start; never set by release 2.2.0
+ * @param catchingUp whether some of its replicas have not caught up since its start
  */
 record MemberState(
         String address,
@@ -36,9 +36,6 @@ record MemberState(
             new MemberState("", NONE, Phase.BOOTING, false, false, false, false, true, Restart.NONE);
 
     private static final int FIXED_BYTES = 10;
-
-    /** Always set, because release 2.2.0 omits the grants of its requests to a controller without this flag. */
-    private static final int CHECKS_GRANTS = 16;
 
     /** The ordinals are sent between brokers. */
     enum Phase {
@@ -68,7 +65,6 @@ record MemberState(
                 | (needsController ? 2 : 0)
                 | (settled ? 4 : 0)
                 | (lacksStore ? 8 : 0)
-                | CHECKS_GRANTS
                 | (List.of(Restart.values()).indexOf(restart) << 5)
                 | (catchingUp ? 128 : 0);
         return Payload.wrap(ByteBuffer.allocate(FIXED_BYTES + utf8.length)

@@ -359,9 +359,6 @@ final class ConfigHandlers {
                     && one.type() == OpType.SET
                     && brokers.synonyms(one.name()).get(0).value().equals(one.value());
             change.add(key, isUnchanged ? OpType.DELETE : one.type(), one.value());
-            if (isDefault) {
-                change.resetOthers(Stream.of(LiveSettings.NO_EFFECT + one.name())); // where version 2.0.0 stored it
-            }
         }
         if (!alteration.incremental()) {
             change.resetOthers(apis.clusterAdmin().overriddenSettings(broker, context).stream());
