@@ -22,7 +22,7 @@ containers:
         {{- .script | trim | nindent 8 }}
     env:
       {{- include "millrace.cliEnv" $root | nindent 6 }}
-      - name: INSTALLED_REPLICAS # Chart 2.2.0 has no such ConfigMap.
+      - name: INSTALLED_REPLICAS
         valueFrom:
           configMapKeyRef: {name: {{ $root.Release.Name }}-installed, key: replicas, optional: true}
     resources: {{ toJson $root.Values.hooks.resources }}

@@ -51,7 +51,7 @@ spec:
 {{- /*
 Kubernetes begins a rollout with the last pod even if an earlier one is not ready (Kubernetes issue 96218), so this hook
 waits first. A rollback runs the hooks that were stored with its revision, which cannot know whether the pods will
-change, so it always waits. The StatefulSet of chart 2.2.0 has no hash, and its brokers do not have the check.
+change, so it always waits.
 */}}
 {{- $current := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
 {{- $hash := dig "metadata" "annotations" "millrace.io/pod-hash" "" $current }}
