@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.copy.CopyException;
 import io.millrace.copy.log.CopierStore;
+import io.millrace.copy.log.Origin;
 import io.millrace.copy.replay.FailbackExport;
 import io.millrace.partition.producer.Seal;
 import io.millrace.protocol.standby.ClusterRole;
@@ -76,7 +77,8 @@ class StandbySimulationTest {
         var failover = new Switchover(west, "failover");
         west.changeRole(failover.checkStart(west.describe(), new ClusterRole.Peer("east", "east"), east.role()));
         var copy = west.create(ModelCluster.UNFLUSHED);
-        west.store.put(copy.uuid.toString(), "east/0 " + original.uuid.getMostSignificantBits());
+        var origin = new Origin("east/0", Long.toString(original.uuid.getMostSignificantBits()));
+        west.store.put(copy.uuid.toString(), CopierStore.encode(origin));
         west.store.put("user ops", CopierStore.COPIED);
         IntStream.range(0, 20).forEach(value -> copy.stored.put(copy.end++, value));
         IntStream.range(0, end).forEach(value -> original.stored.put(original.end++, value < 10 ? value : 100 + value));
