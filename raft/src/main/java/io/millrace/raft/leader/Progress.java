@@ -2,43 +2,78 @@ package io.millrace.raft.leader;
 
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.message.HardState;
+import io.millrace.raft.model.Invariant;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.RaftSettings;
 import java.util.ArrayDeque;
+import java.util.EnumMap;
+import java.util.EnumSet;
+import java.util.Map;
 import java.util.OptionalLong;
+import java.util.Set;
 
 /**
- * A leader's view of the replication progress of one follower.
+ * A leader's view of one follower: how far its log matches, what is in flight to it, and when it has last responded.
+ * The model is etcd's {@code tracker.Progress}. Not thread-safe.
  *
- * <p>While probing, the leader sends one message at a time to find where the logs match. While replicating, it
- * pipelines messages within an in-flight window. At most one log read per follower is in progress.
+ * <p>The {@link State} decides which entries may be sent. Unlike in etcd, a snapshot transfer is not a state, because a
+ * truncation of the leader's log can make it necessary in any state. At most one log read per follower is in progress,
+ * and it continues when the state changes. {@link #enter} checks the invariants.
  */
 public final class Progress {
-    /** The number of consecutive rejections of acknowledged entries after which they no longer count as stale. */
-    private static final int STALE_REJECTIONS_LIMIT = 3;
+    /**
+     * How the leader sends entries to the follower. Heartbeats are sent in every state.
+     *
+     * <pre>
+     *         entries sent              accepted
+     * PROBE ───────────────▶ PROBE_SENT ────────▶ REPLICATE
+     *   ▲                        │                    │
+     *   └────────────────────────┴────────────────────┘  rejected, or a new incarnation
+     * </pre>
+     */
+    enum State {
+        /** The leader does not know where the logs match. It may send one message with entries to find out. */
+        PROBE,
+        /** The leader has sent that message. It sends no more entries until the follower responds. */
+        PROBE_SENT,
+        /** The logs match. The leader pipelines messages within the in-flight window. */
+        REPLICATE;
+
+        /** The legal transitions. An accepted heartbeat leads from {@link #PROBE} directly to {@link #REPLICATE}. */
+        private static final Map<State, Set<State>> TRANSITIONS = new EnumMap<>(Map.of(
+                PROBE, EnumSet.of(PROBE_SENT, REPLICATE),
+                PROBE_SENT, EnumSet.of(PROBE, REPLICATE),
+                REPLICATE, EnumSet.of(PROBE)));
+
+        boolean mayBecome(State next) {
+            return next == this || TRANSITIONS.getOrDefault(this, Set.of()).contains(next);
+        }
+    }
 
     private record Inflight(long lastIndex, int sizeBytes) {}
 
+    /** The number of consecutive rejections of acknowledged entries after which they no longer count as stale. */
+    private static final int STALE_REJECTIONS_LIMIT = 3;
+
+    private static final long NEVER_MILLIS = Long.MIN_VALUE / 2;
+    private static final long NOT_WAITING_MILLIS = Long.MAX_VALUE / 2;
+
+    private State state = State.PROBE;
+    /** The highest index that matches our log and is on the follower's disk. */
+    private long matchIndex;
+    /** The next entry to send. */
+    private long nextIndex;
+
     private final ArrayDeque<Inflight> inflight = new ArrayDeque<>();
     private long inflightBytes;
-    private boolean probing = true;
-    private boolean probeInFlight;
     private boolean reading;
-    /** Whether the follower has rejected a request, and has thereby named the position at which to continue. */
+    /** Whether the follower has ever rejected a request. Until then, a probe is a guess, and is not counted in flight. */
     private boolean hasRejected;
 
     /** The number of bytes of the current snapshot that the follower has received, if it needs the snapshot. */
     private long snapshotBytes;
 
     private boolean snapshotPaused;
-
-    /** The highest index that matches our log and is on the follower's disk. */
-    private long matchIndex;
-    /** The next entry to send. */
-    private long nextIndex;
-
-    private static final long NEVER_MILLIS = Long.MIN_VALUE / 2;
-    private static final long NOT_WAITING_MILLIS = Long.MAX_VALUE / 2;
 
     /** The number of consecutive rejections of entries that the follower had already acknowledged. */
     private int staleRejections;
@@ -110,11 +145,7 @@ public final class Progress {
         rebuildRequested = false;
         recovered = false;
         matchIndex = 0;
-        probing = true;
-        probeInFlight = false;
-        inflight.clear();
-        inflightBytes = 0;
-        resetSnapshot();
+        restartProbing();
         catchUp.start(nextIndex - 1, lastActiveMillis);
         return true;
     }
@@ -148,7 +179,7 @@ public final class Progress {
     }
 
     boolean isProbing() {
-        return probing;
+        return state != State.REPLICATE;
     }
 
     /** Returns whether a log read for this follower is in progress. */
@@ -235,12 +266,16 @@ public final class Progress {
         if (reading || nextIndex > lastIndex) {
             return false;
         }
-        return probing
-                ? !probeInFlight
-                : inflight.size() < settings.inflightMessagesMax() && inflightBytes < settings.inflightBytesMax();
+        return switch (state) {
+            case PROBE -> true;
+            case PROBE_SENT -> false;
+            case REPLICATE ->
+                inflight.size() < settings.inflightMessagesMax() && inflightBytes < settings.inflightBytesMax();
+        };
     }
 
     void onReadStarted() {
+        check(!reading, "at most one log read is in progress");
         reading = true;
     }
 
@@ -253,14 +288,15 @@ public final class Progress {
         if (firstIndex != nextIndex || lastIndex < firstIndex) {
             return; // nextIndex changed during the read, or nothing was read; the next heartbeat resumes replication
         }
-        if (probing) {
-            probeInFlight = true;
-        } else {
-            nextIndex = lastIndex + 1;
-        }
-        if (!probing || hasRejected) {
+        if (state == State.REPLICATE || hasRejected) {
             inflight.add(new Inflight(lastIndex, sizeBytes));
             inflightBytes += sizeBytes;
+        }
+        if (state == State.REPLICATE) {
+            nextIndex = lastIndex + 1;
+            enter(State.REPLICATE);
+        } else {
+            enter(State.PROBE_SENT);
         }
     }
 
@@ -269,16 +305,15 @@ public final class Progress {
         staleRejections = 0;
         matchIndex = Math.max(matchIndex, newMatchIndex);
         nextIndex = Math.max(nextIndex, matchIndex + 1);
-        if (probing && !inflight.isEmpty()) {
+        if (state == State.PROBE_SENT && !inflight.isEmpty()) {
             // A follower with a slow disk accepts the next heartbeat before the entries of the probe, which must not be
             // sent twice. If they were lost instead, the follower rejects the next message.
             nextIndex = Math.max(nextIndex, inflight.peekLast().lastIndex() + 1);
         }
-        probing = false;
-        probeInFlight = false;
         while (!inflight.isEmpty() && inflight.peekFirst().lastIndex() <= matchIndex) {
             inflightBytes -= inflight.removeFirst().sizeBytes();
         }
+        enter(State.REPLICATE);
     }
 
     /**
@@ -291,22 +326,50 @@ public final class Progress {
      * @return whether the progress changed; false for a stale rejection
      */
     public boolean onRejected(long previousIndex, long retryFrom) {
-        boolean wasAcknowledged = previousIndex <= matchIndex;
-        if (wasAcknowledged ? ++staleRejections < STALE_REJECTIONS_LIMIT : probing && previousIndex != nextIndex - 1) {
-            return false;
-        }
-        if (wasAcknowledged) {
+        if (previousIndex <= matchIndex) {
+            if (++staleRejections < STALE_REJECTIONS_LIMIT) {
+                return false;
+            }
             matchIndex = 0;
             staleRejections = 0;
+        } else if (isProbing() && previousIndex != nextIndex - 1) {
+            return false; // The rejected request was sent before the current probe.
         }
         nextIndex = Math.max(matchIndex + 1, Math.min(nextIndex, retryFrom));
         hasRejected = true;
-        probing = true;
-        probeInFlight = false;
+        restartProbing();
+        return true;
+    }
+
+    private void restartProbing() {
         inflight.clear();
         inflightBytes = 0;
         resetSnapshot();
-        return true;
+        enter(State.PROBE);
+    }
+
+    /** Sets the state and checks the invariants. Every change of the indexes or of the window ends with this call. */
+    private void enter(State next) {
+        check(state.mayBecome(next), "the transition is legal");
+        state = next;
+        check(0 <= matchIndex && matchIndex < nextIndex, "the next entry follows the matching ones");
+        if (inflight.isEmpty()) {
+            check(inflightBytes == 0, "an empty window has no bytes");
+            return;
+        }
+        check(inflight.getFirst().lastIndex() > matchIndex, "acknowledged entries are not in flight");
+        check(state != State.PROBE, "nothing is in flight before a probe");
+        long lastSentIndex = inflight.getLast().lastIndex();
+        check(state != State.PROBE_SENT || nextIndex <= lastSentIndex, "a probe does not advance the next index");
+        check(state != State.REPLICATE || nextIndex > lastSentIndex, "entries in flight are not sent again");
+    }
+
+    /** Unlike {@link Invariant#check}, this allocates no arguments while the invariant holds. */
+    private void check(boolean holds, String invariant) {
+        if (!holds) {
+            throw Invariant.broken(invariant + "; the follower is in state " + state + " with match index " + matchIndex
+                    + ", next index " + nextIndex + " and " + inflight + " in flight");
+        }
     }
 
     // Snapshot transfer

@@ -9,7 +9,11 @@ public final class Invariant {
     @FormatMethod
     public static void check(boolean condition, String messageFormat, Object... arguments) {
         if (!condition) {
-            throw new IllegalStateException("broken invariant: " + String.format(messageFormat, arguments));
+            throw broken(String.format(messageFormat, arguments));
         }
+    }
+
+    public static IllegalStateException broken(String message) {
+        return new IllegalStateException("broken invariant: " + message);
     }
 }

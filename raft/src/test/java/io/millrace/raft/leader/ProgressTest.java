@@ -1,6 +1,7 @@
 package io.millrace.raft.leader;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.raft.model.RaftSettings;
 import java.util.SplittableRandom;
@@ -88,6 +89,14 @@ class ProgressTest {
         }
         assertThat(progress.nextIndex()).isEqualTo(missingFrom);
         assertThat(progress.mayRead(lastIndex, SETTINGS)).isEqualTo(missingFrom <= lastIndex);
+    }
+
+    @Test
+    void secondConcurrentReadBreaksAnInvariant() {
+        Progress progress = new Progress(0, 5, 0);
+        progress.onReadStarted();
+        assertThatThrownBy(progress::onReadStarted)
+                .hasMessageContainingAll("broken invariant", "one log read", "state PROBE", "next index 5");
     }
 
     @Test

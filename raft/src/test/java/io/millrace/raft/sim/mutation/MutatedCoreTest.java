@@ -135,8 +135,8 @@ class MutatedCoreTest {
             Mutant.of(
                     "the in-flight window is unlimited",
                     PROGRESS,
-                    ": inflight.size() < settings.inflightMessagesMax() && inflightBytes < settings.inflightBytesMax();",
-                    ": true;"),
+                    "inflight.size() < settings.inflightMessagesMax() && inflightBytes < settings.inflightBytesMax();",
+                    "true;"),
             Mutant.of(
                     "learners count for the quorum",
                     LEADER_STATE,
