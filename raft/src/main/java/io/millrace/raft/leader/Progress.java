@@ -93,10 +93,8 @@ public final class Progress {
     /** Whether the follower has responded to a heartbeat since the latest commit index was sent. */
     private boolean hasConfirmedCommit;
 
-    /** The incarnation of the follower that this progress refers to. */
+    /** The incarnation in which the follower is assumed to run. */
     private long incarnation;
-    /** Whether that incarnation has responded to any leader, as opposed to being only approved for a rebuild. */
-    private boolean hasResponded;
 
     /** Whether the follower has requested a rebuild. */
     private boolean rebuildRequested;
@@ -113,11 +111,14 @@ public final class Progress {
         catchUp.start(nextIndex - 1, nowMillis);
     }
 
-    /** Returns the initial progress of a member. A voter has responded before, or it would not have been promoted. */
+    /**
+     * Returns the initial progress of a member. A member without a vote may not have learned yet that its rebuild was
+     * approved. The leader therefore assumes its previous incarnation, until the member responds with the new one.
+     */
     static Progress of(NodeId member, Membership membership, long nextIndex, long nowMillis) {
-        Progress progress = new Progress(membership.incarnationOf(member), nextIndex, nowMillis);
-        progress.hasResponded = membership.isVoter(member);
-        return progress;
+        long configured = membership.incarnationOf(member);
+        long assumed = membership.isVoter(member) ? configured : HardState.previousIncarnation(configured);
+        return new Progress(assumed, nextIndex, nowMillis);
     }
 
     long incarnation() {
@@ -128,20 +129,15 @@ public final class Progress {
      * Checks the incarnation of a response. A new incarnation means that the follower has lost its disk, so its
      * progress is reset, even within a term.
      *
-     * @return whether to process the response; false for an earlier incarnation, unless that one is still running
-     *     because it has not yet learned that its rebuild was approved
+     * @return whether to process the response; false if it comes from an earlier incarnation
      */
     public boolean acceptIncarnation(long senderIncarnation) {
         if (senderIncarnation == incarnation) {
-            hasResponded = true;
             return true;
-        }
-        boolean isNext = incarnation == HardState.nextIncarnation(senderIncarnation);
-        if (isNext ? hasResponded : senderIncarnation == 0) {
+        } else if (HardState.isEarlierIncarnation(senderIncarnation, incarnation)) {
             return false;
         }
         incarnation = senderIncarnation;
-        hasResponded = true;
         rebuildRequested = false;
         recovered = false;
         matchIndex = 0;

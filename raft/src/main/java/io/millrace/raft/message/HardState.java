@@ -48,6 +48,16 @@ public record HardState(
         return incarnation == -1 ? 1 : incarnation + 1;
     }
 
+    /** Returns the incarnation that {@link #nextIncarnation} replaces with this one, or 0 for 0, which is the first. */
+    public static long previousIncarnation(long incarnation) {
+        return incarnation == 0 ? 0 : incarnation - 1;
+    }
+
+    /** Returns whether an incarnation is known to be earlier than another. Random incarnations have no order. */
+    public static boolean isEarlierIncarnation(long incarnation, long other) {
+        return incarnation != other && (incarnation == 0 || nextIncarnation(incarnation) == other);
+    }
+
     public HardState recovered() {
         return new HardState(term, vote, incarnation, false, configurations);
     }

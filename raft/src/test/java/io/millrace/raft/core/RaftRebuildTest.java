@@ -209,6 +209,11 @@ class RaftRebuildTest {
             assertThat(harness.peer(3).matchIndex()).isEqualTo(3);
             harness.allAccepted(2);
             assertThat(harness.membership()).isEqualTo(THIRD_REBUILDING);
+
+            harness.receiveRejected(3, 3, LogPosition.ZERO, 1);
+            assertThat(messages(harness.receiveAccepted(3, 3, 0), Message.Superseded.class))
+                    .hasSize(1);
+            assertThat(harness.peer(3).matchIndex()).isZero();
         }
     }
 }
