@@ -79,9 +79,6 @@ final class ProposalBatcher {
         /** The requests to acknowledge on commit: those in the proposal, and their retries. */
         final List<AssignedRequest> requests;
 
-        /** Whether no other proposal was in flight when this one was made. */
-        boolean wasFirst;
-
         long index; // 0 until the proposal is appended
 
         Inflight(long id, long firstOffset, long proposedNanos, List<AssignedRequest> requests) {
@@ -94,14 +91,8 @@ final class ProposalBatcher {
 
     private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    /** With slow commits, one proposal may be in flight for each such interval. */
-    private static final long SPACING_NANOS = TimeUnit.MICROSECONDS.toNanos(500);
-
-    private static final int WINDOW_MAX = 32;
-    /** The first commits are slow for other reasons. */
-    static final int COMMITS_TO_MEASURE = 64;
-
     private final PartitionSettings settings;
+    private final ProposalWindow window;
     private final LongSupplier clockNanos;
     private final LongConsumer commitLatencyNanos;
     private final ArrayDeque<Produce> waiting = new ArrayDeque<>();
@@ -116,13 +107,12 @@ final class ProposalBatcher {
     private long currentRound;
     private long nextId = 1;
     private long queuedBytes;
-    private long commits;
-    private long fastestCommitNanos = Long.MAX_VALUE;
     private ProposalCounters counters = ProposalCounters.NONE;
 
     /** @param commitLatencyNanos receives the time from proposal to commit for each committed proposal */
     ProposalBatcher(PartitionSettings settings, LongSupplier clockNanos, LongConsumer commitLatencyNanos) {
         this.settings = settings;
+        this.window = new ProposalWindow(settings.proposalsInflightMax());
         this.clockNanos = clockNanos;
         this.commitLatencyNanos = commitLatencyNanos;
     }
@@ -221,26 +211,18 @@ final class ProposalBatcher {
                         term);
         Proposal proposal = new Proposal(nextId++, payload, offset);
         inflight.add(new Inflight(proposal.id(), nextOffset, clockNanos.getAsLong(), assigned));
-        inflight.getLast().wasFirst = inflight.size() == 1;
         counters = counters.plus(merged.size(), records);
         return Optional.of(proposal);
     }
 
     /**
-     * Returns the limit on proposals in flight. It grows with the fastest commit, which is the delay of the network and
-     * the disks without queueing, so that a request does not wait for a round trip before its own.
-     *
-     * <p>Followers with a full disk accept stalled proposals only for the sake of a marker behind them, so a marker must
-     * not wait for these.
+     * Returns the limit on proposals in flight. Followers with a full disk accept stalled proposals only for the sake
+     * of a marker behind them, so a marker must not wait for these.
      */
     private int inflightMax() {
         boolean bypasses = isStalled()
                 && ProducerBatches.first(waiting.getFirst().batches()).isControl();
-        int least = settings.proposalsInflightMax();
-        long window = commits < COMMITS_TO_MEASURE
-                ? least
-                : Math.max(least, Math.min(WINDOW_MAX, fastestCommitNanos / SPACING_NANOS));
-        return (int) window * (bypasses ? 2 : 1);
+        return window.size() * (bypasses ? 2 : 1);
     }
 
     /** Returns whether no proposal can be made, because the oldest one has not committed for several seconds. */
@@ -363,10 +345,7 @@ final class ProposalBatcher {
             Inflight done = inflight.removeFirst();
             long nanos = clockNanos.getAsLong() - done.proposedNanos;
             commitLatencyNanos.accept(nanos);
-            commits++;
-            // The distance grows when a near follower fails. Only a proposal that waited for no other one shows that.
-            boolean mayRise = done.wasFirst && fastestCommitNanos < nanos;
-            fastestCommitNanos = Math.min(mayRise ? 2 * fastestCommitNanos : fastestCommitNanos, nanos);
+            window.onCommitted(nanos, /* endsBurst= */ inflight.isEmpty());
             for (AssignedRequest request : remove(done)) {
                 listener.onCommitted(request, done.index, done.proposedNanos);
             }

@@ -132,7 +132,7 @@ class ProposalBatcherTest {
     @CsvSource({"1, 3", "10, 20", "100, 32"})
     void proposalsInFlightGrowWithTheFastestCommit(int fastestMillis, int expected) {
         int sequence = 0;
-        while (sequence < ProposalBatcher.COMMITS_TO_MEASURE) {
+        while (sequence < ProposalWindow.COMMITS_TO_MEASURE) {
             offer(sequence++, 1);
             append(propose().orElseThrow());
             nowNanos += (sequence < 20 ? 1 : fastestMillis) * 1_000_000L; // A near follower fails.
