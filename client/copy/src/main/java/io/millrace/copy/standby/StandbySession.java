@@ -76,7 +76,8 @@ final class StandbySession implements AutoCloseable {
      *     the primary had finished. They are removed from the standby only when their delivered records are copied.
      * @param finishedTopics the topics that the primary has deleted since the checkpoint, after the standby had copied
      *     all their records up to it. The values are those of {@link #identityOf}.
-     * @param isOvertaken whether a partial checkpoint has been stored that is at least as new as this one
+     * @param isOvertaken whether a partial checkpoint has been stored that is at least as new as this one. This one is
+     *     then never stored itself, but can become the base of a later partial checkpoint.
      */
     private record Pending(
             long startedMillis,
@@ -362,8 +363,7 @@ final class StandbySession implements AutoCloseable {
 
     private Optional<List<String>> applyPartial() {
         for (int i = pending.size() - 1; i >= 0 && !pending.get(i).isOvertaken(); i--) {
-            Pending candidate = pending.get(i);
-            Checkpoint next = candidate.checkpoint();
+            Checkpoint next = pending.get(i).checkpoint();
             List<Partition> stuck = new ArrayList<>();
             boolean waitsForOthers = false;
             for (Partition partition : Checkpoints.partitionsOf(next.getTopicsList())) {
@@ -374,53 +374,58 @@ final class StandbySession implements AutoCloseable {
                     waitsForOthers |= end < partition.log().getLastStable();
                 }
             }
-            if (stuck.isEmpty() || waitsForOthers || !next.getAtomic() || next.getUnavailableCount() > 0) {
-                continue;
+            if (!stuck.isEmpty() && !waitsForOthers && next.getAtomic() && next.getUnavailableCount() == 0) {
+                return applyPartial(pending.subList(0, i + 1), stuck);
             }
-            Set<TopicPartition> names =
-                    stuck.stream().map(Partition::name).collect(Collectors.toCollection(TreeSet::new));
-            Optional<Checkpoint> partial = CheckpointStore.read(role.epoch(), standby.entries())
-                    .filter(stored -> next.getTopicsList().stream().noneMatch(this::isRecreated))
-                    .flatMap(stored -> PartialCheckpoint.of(stored, next, stuck))
-                    .flatMap(it -> primary.withTails(
-                            it,
-                            partition ->
-                                    names.contains(partition.name()) ? Long.MAX_VALUE : standby.positionOf(partition)));
-            partial.ifPresent(missed::saveTails);
-            if (partial.isEmpty() || candidate.lacksRecords()) {
-                return Optional.empty();
-            }
-            // The oldest checkpoint keeps waiting. If long transactions overlap, the partition is stuck again soon
-            // after each advance, and no newer checkpoint would ever complete. Applying the oldest one sets back what
-            // the partial ones have advanced, so that happens only here, where the next partial one follows at once.
-            Pending oldest = pending.get(0);
-            if (oldest.isOvertaken()
-                    && isCopied(oldest, oldest.checkpoint().getTopicsList())
-                    && !oldest.lacksRecords()) {
-                List<String> problems = apply(pending.remove(0));
-                return applyPartial().or(() -> Optional.of(problems));
-            }
-            pending.subList(0, i + 1).clear();
-            pending.add(0, oldest.overtaken());
-            return Optional.of(applyPositionsOnly(partial.get(), names));
         }
         return Optional.empty();
     }
 
-    /** Applies a partial checkpoint. It deletes nothing, because the held groups may have to read their input again. */
-    private List<String> applyPositionsOnly(Checkpoint partial, Set<TopicPartition> stuck) {
-        String names =
-                stuck.stream().limit(STUCK_NAMES_MAX).map(Object::toString).collect(Collectors.joining(", "))
-                        + (stuck.size() > STUCK_NAMES_MAX ? " and others" : "");
-        Checkpoint state = Objects.requireNonNullElseGet(standbyState, standby::readState);
-        standbyState = null;
-        standby.updateStore(() -> Map.of(PartialCheckpoint.STUCK, names));
-        standby.updateStore(() -> CheckpointStore.write(role.epoch(), partial, standby.entries()));
-        List<String> problems =
-                new ArrayList<>(standby.applyPositions(pacer.pace(partial, state, clock.getAsLong()), state));
-        problems.add("checkpoints continue without " + names + ". Only the positions that are committed in unrelated"
+    /**
+     * Applies a partial checkpoint. What depends on the stuck partitions keeps its state from a <em>base</em>: the
+     * overtaken checkpoint if its records have been copied by now, and otherwise the stored one.
+     *
+     * <p>One overtaken checkpoint keeps waiting for this purpose. If long transactions overlap, a partition is stuck
+     * again soon after each advance. No recent checkpoint then completes, and the held groups would never advance.
+     *
+     * @param replaced a view of {@link #pending}, up to the checkpoint from which the partial one is made
+     */
+    private Optional<List<String>> applyPartial(List<Pending> replaced, List<Partition> stuck) {
+        Pending candidate = replaced.get(replaced.size() - 1);
+        Checkpoint next = candidate.checkpoint();
+        Optional<Pending> completed = Optional.of(replaced.get(0))
+                .filter(it -> it.isOvertaken() && isCopied(it, it.checkpoint().getTopicsList()) && !it.lacksRecords());
+        Set<TopicPartition> names = stuck.stream().map(Partition::name).collect(Collectors.toCollection(TreeSet::new));
+        Optional<Checkpoint> partial = completed
+                .map(Pending::checkpoint)
+                .or(() -> CheckpointStore.read(role.epoch(), standby.entries()))
+                .filter(base -> next.getTopicsList().stream().noneMatch(this::isRecreated))
+                .flatMap(base -> PartialCheckpoint.of(base, next, stuck))
+                .flatMap(it -> primary.withTails(
+                        it,
+                        partition ->
+                                names.contains(partition.name()) ? Long.MAX_VALUE : standby.positionOf(partition)));
+        partial.ifPresent(missed::saveTails);
+        if (partial.isEmpty() || candidate.lacksRecords()) {
+            return Optional.empty();
+        }
+        Pending nextBase = replaced.stream()
+                .skip(completed.isPresent() ? 1 : 0)
+                .filter(it -> it.checkpoint().getUnavailableCount() == 0)
+                .findFirst()
+                .orElseThrow();
+        replaced.clear();
+        pending.add(0, nextBase.overtaken());
+
+        String text = names.stream().limit(STUCK_NAMES_MAX).map(Object::toString).collect(Collectors.joining(", "))
+                + (names.size() > STUCK_NAMES_MAX ? " and others" : "");
+        standby.updateStore(() -> Map.of(PartialCheckpoint.STUCK, text));
+        List<String> problems = new ArrayList<>(completed
+                .map(base -> storeAndCleanUp(partial.get(), base, text))
+                .orElseGet(() -> storeOnly(partial.get())));
+        problems.add("checkpoints continue without " + text + ". Only the positions that are committed in unrelated"
                 + " transactions advance; end the open transaction, or repair the copy");
-        return problems;
+        return Optional.of(problems);
     }
 
     /**
@@ -463,45 +468,73 @@ final class StandbySession implements AutoCloseable {
     /** Stores and applies a complete checkpoint, and returns the problems. */
     private List<String> apply(Pending complete) {
         Checkpoint checkpoint = complete.checkpoint();
-        Checkpoint state = Objects.requireNonNullElseGet(standbyState, standby::readState);
-        standbyState = null;
-        List<String> problems = new ArrayList<>();
         if (checkpoint.getUnavailableCount() > 0) {
             // The standby has refused scheduled messages, so the checkpoint cannot be stored. Its scheduler may be
             // full. Removing the finished messages frees capacity for the next checkpoint.
-            problems.addAll(standby.removeScheduled(complete.finishedMessages()));
-            return problems;
+            standbyState = null;
+            return standby.removeScheduled(complete.finishedMessages());
         } else if (checkpoint.getTopicsList().stream().anyMatch(this::isRecreated)) {
             // The primary has deleted a topic and created another with the same name. The standby now has all output
             // that applications produced from the old topic, so the old copy can be deleted. No pending checkpoint can
             // be stored, because none of them has waited for the records of the new topic.
+            standbyState = null;
             pending.clear();
             checkpoint.getTopicsList().stream()
                     .filter(this::isRecreated)
                     .forEach(it -> standby.deleteTopic(it.getName()));
-            return problems;
+            return List.of();
         }
+        return storeAndCleanUp(checkpoint, complete, "");
+    }
+
+    /**
+     * Stores a partial checkpoint and applies its positions. It deletes nothing, because the held groups may have to
+     * read their input again. Returns the problems.
+     */
+    private List<String> storeOnly(Checkpoint partial) {
+        Checkpoint state = takeStandbyState();
+        standby.updateStore(() -> CheckpointStore.write(role.epoch(), partial, standby.entries()));
+        return standby.applyPositions(pacer.pace(partial, state, clock.getAsLong()), state);
+    }
+
+    /**
+     * Stores a checkpoint, applies its positions, and deletes what was finished at {@code complete}. Returns the
+     * problems.
+     *
+     * @param stored the complete checkpoint itself, or a partial one that has it as its base
+     * @param stuck the names of the stuck partitions, or empty
+     */
+    private List<String> storeAndCleanUp(Checkpoint stored, Pending complete, String stuck) {
+        Checkpoint checkpoint = complete.checkpoint();
+        Checkpoint state = takeStandbyState();
         standby.updateStore(() -> {
             Map<String, String> changes =
-                    new LinkedHashMap<>(CheckpointStore.write(role.epoch(), checkpoint, standby.entries()));
+                    new LinkedHashMap<>(CheckpointStore.write(role.epoch(), stored, standby.entries()));
             // These entries are written after the checkpoint. If a crash leaves their old values, that is safe: the
             // next partial checkpoint holds back more than necessary, and a failover warns without need.
             changes.put(PartialCheckpoint.COMPLETE_VERSION, checkpoint.getCommitVersion());
-            changes.put(PartialCheckpoint.STUCK, "");
+            changes.put(PartialCheckpoint.STUCK, stuck);
             return changes;
         });
-        problems.addAll(standby.removeScheduled(complete.finishedMessages()));
+        List<String> problems = new ArrayList<>(standby.removeScheduled(complete.finishedMessages()));
         standby.copyGaps(checkpoint, state);
-        problems.addAll(standby.applyPositions(pacer.pace(checkpoint, state, clock.getAsLong()), state));
+        problems.addAll(standby.applyPositions(pacer.pace(stored, state, clock.getAsLong()), state));
         // A checkpoint reads the logs one by one. It can see that an application has deleted its input, and yet miss
         // the output that the application wrote just before. After a failover, that work would be lost. The copies are
         // therefore trimmed only to the log starts of the previous checkpoint.
         standby.trim(applied);
         applied = checkpoint.getTopicsList();
-        deleteTopics(checkpoint, problems);
+        deleteTopics(stored, problems);
         standby.allowCompaction(checkpoint);
         progress.onCheckpoint(complete.startedMillis());
         return problems;
+    }
+
+    /** Returns the standby's state for a caller that is about to change it. */
+    private Checkpoint takeStandbyState() {
+        Checkpoint state = Objects.requireNonNullElseGet(standbyState, standby::readState);
+        standbyState = null;
+        return state;
     }
 
     /** Deletes the copies of topics that the checkpoint lacks, unless they were created after it. */

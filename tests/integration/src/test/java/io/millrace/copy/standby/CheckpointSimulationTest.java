@@ -13,6 +13,7 @@ import io.millrace.raft.sim.mutation.MutatedSources.Patch;
 import io.millrace.testing.Scale;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,6 +30,7 @@ class CheckpointSimulationTest {
     static final List<Patch> BUGS = List.of(
             new Patch(SESSION, "checkpoint.getAtomic() && missed.affects(checkpoint)", "false"),
             new Patch(SESSION, "missed.saveTails(complete.get());", ""),
+            new Patch(SESSION, "&& isCopied(it, it.checkpoint().getTopicsList())", ""),
             new Patch(PARTIAL, "dependents.put(link.getSecond(), link.getFirst());", ""),
             new Patch(PARTIAL, "inputs.forEach(input -> dependents.put(input, name));", ""),
             new Patch(PARTIAL, "!next.hasLinks() ||", ""),
@@ -106,6 +108,12 @@ class CheckpointSimulationTest {
         Application second = primary.add(Application.NO_INPUT, List.of(0), true);
         simulation.completeRound();
         primary.step(first, true);
+
+        var highest = new AtomicLong();
+        simulation.standby.beforeWrite = () -> {
+            long offset = simulation.standby.offsets.getOrDefault(unrelated.group(), 0L);
+            assertThat(offset).as("a position never moves back").isGreaterThanOrEqualTo(highest.getAndSet(offset));
+        };
 
         // Each transaction lasts for 40 rounds, and begins in the middle of the other producer's.
         for (int round = 1; round < 140; round++) {
