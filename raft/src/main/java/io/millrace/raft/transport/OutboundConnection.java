@@ -78,10 +78,10 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
     }
 
     /**
-     * Returns whether a group's lane is within its own limit and {@linkplain SendQueue#admits the budget}. Thread-safe.
+     * Returns whether a group's subqueue is within its own limit and {@linkplain SendQueue#admits the budget}. Thread-safe.
      */
-    boolean admits(GroupKey group, long laneBytesMax, boolean isBulk) {
-        return queue.bytes(group) <= laneBytesMax && queue.admits(group, isBulk);
+    boolean admits(GroupKey group, long subqueueBytesMax, boolean isBulk) {
+        return queue.bytes(group) <= subqueueBytesMax && queue.admits(group, isBulk);
     }
 
     /** Thread-safe. */
@@ -92,7 +92,7 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
         }
     }
 
-    /** Queues a frame in this group's lane. The heap buffers are read later. Thread-safe. */
+    /** Queues a frame in this group's subqueue. The heap buffers are read later. Thread-safe. */
     void send(GroupKey group, List<ByteBuffer> frame) {
         queue.add(group, frame);
         TaskBatch.afterwards(scheduleWrite);

@@ -95,8 +95,8 @@ public final class PeerConnections implements PeerTransport, Closeable {
      * Limits on memory, threads and connections.
      *
      * @param frameBytesMax the largest frame accepted
-     * @param queueBytesMax the limit for each lane of a {@link SendQueue}; further frames are dropped
-     * @param sendBytesMax the {@link SendBudget} for all lanes together
+     * @param queueBytesMax the limit for each subqueue of a {@link SendQueue}; further frames are dropped
+     * @param sendBytesMax the {@link SendBudget} for all subqueues together
      * @param receiveBytesMax the limit for partly received frames, and separately for frames that wait for a member
      * @param receiveTimeout the time to complete a handshake or a partly received frame
      * @param handshakesMax the limit for inbound connections that have not completed the handshake
@@ -374,7 +374,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
         if (connection == null || monitor.isOutdated()) {
             return false;
         }
-        // Relayed frames must not displace this broker's own, so they get only half of a lane.
+        // Relayed frames must not displace this broker's own, so they get only half of a subqueue.
         long bytesMax = settings.limits().queueBytesMax() / (header.relays() > 0 ? 2 : 1);
         boolean isBulk = header.group().id() > 0
                 || (header.relays() > 0 && !header.group().isMetadata());
@@ -388,12 +388,12 @@ public final class PeerConnections implements PeerTransport, Closeable {
     }
 
     /**
-     * Returns whether a large message should wait, because of its lane on the route to a broker or because of the
+     * Returns whether a large message should wait, because of its subqueue on the route to a broker or because of the
      * budget.
      */
-    boolean isCongested(int brokerId, GroupKey group, long laneBytesMax) {
+    boolean isCongested(int brokerId, GroupKey group, long subqueueBytesMax) {
         OutboundConnection connection = connectionOf(routes().get(brokerId), group);
-        return connection != null && !connection.admits(group, laneBytesMax, true);
+        return connection != null && !connection.admits(group, subqueueBytesMax, true);
     }
 
     long sendBufferBytes() {

@@ -7,12 +7,12 @@ import java.util.concurrent.atomic.AtomicLong;
  * The memory limit for all {@link SendQueue}s of a broker (docs/design/membership.md#peer-connections). Thread-safe.
  *
  * <p>Each {@link Priority} may fill the budget to a higher level than the one before, so stalled peers leave space for
- * healthy ones, and records leave space for the metadata group. The last eighth is divided equally among the lanes. An
- * empty lane accepts a frame of any size, so the budget can be exceeded by one frame per lane.
+ * healthy ones, and records leave space for the metadata group. The last eighth is divided equally among the subqueues. An
+ * empty subqueue accepts a frame of any size, so the budget can be exceeded by one frame per subqueue.
  */
 final class SendBudget {
     enum Priority {
-        /** Records for a lane that has not been empty for a whole tick. */
+        /** Records for a subqueue that has not been empty for a whole tick. */
         BACKLOG(4),
         RECORDS(6),
         /** The metadata group, and actor messages, which are not retransmitted. */
@@ -27,19 +27,19 @@ final class SendBudget {
 
     private final long eighthBytes;
     private final AtomicLong usedBytes = new AtomicLong();
-    private final AtomicInteger lanes = new AtomicInteger();
+    private final AtomicInteger subqueues = new AtomicInteger();
 
     SendBudget(long bytesMax) {
         this.eighthBytes = bytesMax / 8;
     }
 
-    /** Returns whether a lane that holds this many bytes may accept another frame. */
-    boolean admits(Priority priority, long laneBytes) {
-        return laneBytes * lanes.get() <= eighthBytes || usedBytes.get() < priority.eighths * eighthBytes;
+    /** Returns whether a subqueue that holds this many bytes may accept another frame. */
+    boolean admits(Priority priority, long subqueueBytes) {
+        return subqueueBytes * subqueues.get() <= eighthBytes || usedBytes.get() < priority.eighths * eighthBytes;
     }
 
-    void addLanes(int delta) {
-        lanes.addAndGet(delta);
+    void addSubqueues(int delta) {
+        subqueues.addAndGet(delta);
     }
 
     void addBytes(long delta) {

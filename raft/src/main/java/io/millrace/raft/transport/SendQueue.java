@@ -11,29 +11,29 @@ import java.util.concurrent.atomic.AtomicLong;
 /**
  * The frames that wait for one outbound connection. Any thread may add frames, and the event loop drains them.
  *
- * <p>Each kind of traffic has a lane with its own limit, and the lanes take turns. A backlog of records therefore
+ * <p>Each kind of traffic has a subqueue with its own limit, and the subqueues take turns. A backlog of records therefore
  * neither delays nor displaces the metadata group and forwarded requests.
  */
 final class SendQueue {
-    /** A lane's turn ends with the first frame that ends after this many bytes. */
+    /** A subqueue's turn ends with the first frame that ends after this many bytes. */
     private static final int TURN_BYTES = 128 * 1024;
 
-    private static final class Lane {
+    private static final class Subqueue {
         /** The parts of each frame, starting with its length. */
         final Queue<ByteBuffer[]> frames = new ConcurrentLinkedQueue<>();
 
         final AtomicLong bytes = new AtomicLong();
 
-        /** The ticks since the lane was last empty. */
+        /** The ticks since the subqueue was last empty. */
         final AtomicLong busyTicks = new AtomicLong();
     }
 
-    private final Lane metadata = new Lane();
-    private final Lane actors = new Lane();
-    private final Lane data = new Lane();
-    private final List<Lane> lanes = List.of(metadata, actors, data);
+    private final Subqueue metadata = new Subqueue();
+    private final Subqueue actors = new Subqueue();
+    private final Subqueue data = new Subqueue();
+    private final List<Subqueue> subqueues = List.of(metadata, actors, data);
 
-    /** Incremented after a frame is queued, so the lanes always hold at least this many bytes. */
+    /** Incremented after a frame is queued, so the subqueues always hold at least this many bytes. */
     private final AtomicLong totalBytes = new AtomicLong();
 
     private final SendBudget budget;
@@ -46,26 +46,26 @@ final class SendQueue {
 
     SendQueue(SendBudget budget) {
         this.budget = budget;
-        budget.addLanes(lanes.size());
+        budget.addSubqueues(subqueues.size());
     }
 
     /** @param isBulk whether the frame may carry records */
     boolean admits(GroupKey group, boolean isBulk) {
-        Lane lane = laneOf(group);
-        var bulk = lane.busyTicks.get() > 1 ? SendBudget.Priority.BACKLOG : SendBudget.Priority.RECORDS;
-        return budget.admits(isBulk ? bulk : SendBudget.Priority.CONTROL, lane.bytes.get());
+        Subqueue subqueue = subqueueOf(group);
+        var bulk = subqueue.busyTicks.get() > 1 ? SendBudget.Priority.BACKLOG : SendBudget.Priority.RECORDS;
+        return budget.admits(isBulk ? bulk : SendBudget.Priority.CONTROL, subqueue.bytes.get());
     }
 
     void onTick() {
-        for (Lane lane : lanes) {
-            lane.busyTicks.updateAndGet(ticks -> lane.frames.isEmpty() ? 0 : ticks + 1);
+        for (Subqueue subqueue : subqueues) {
+            subqueue.busyTicks.updateAndGet(ticks -> subqueue.frames.isEmpty() ? 0 : ticks + 1);
         }
     }
 
     /** Returns the queued bytes to the budget. Frames that are added later are not charged. Call it once. */
     synchronized void close() {
         closed = true;
-        budget.addLanes(-lanes.size());
+        budget.addSubqueues(-subqueues.size());
         budget.addBytes(-totalBytes.get());
     }
 
@@ -73,12 +73,12 @@ final class SendQueue {
         return totalBytes.get();
     }
 
-    /** Returns the bytes in the lane of this group. */
+    /** Returns the bytes in the subqueue of this group. */
     long bytes(GroupKey group) {
-        return laneOf(group).bytes.get();
+        return subqueueOf(group).bytes.get();
     }
 
-    private Lane laneOf(GroupKey group) {
+    private Subqueue subqueueOf(GroupKey group) {
         if (group.id() > 0) {
             return data;
         }
@@ -94,9 +94,9 @@ final class SendQueue {
             bytes += message.get(i).remaining();
         }
         parts[0] = ByteBuffer.allocate(Integer.BYTES).putInt(0, bytes);
-        Lane lane = laneOf(group);
-        lane.frames.add(parts);
-        lane.bytes.addAndGet(Integer.BYTES + (long) bytes);
+        Subqueue subqueue = subqueueOf(group);
+        subqueue.frames.add(parts);
+        subqueue.bytes.addAndGet(Integer.BYTES + (long) bytes);
         charge(Integer.BYTES + (long) bytes);
     }
 
@@ -104,17 +104,17 @@ final class SendQueue {
     void drainTo(ByteBuf buffer) {
         charge(-buffer.writableBytes());
         while (buffer.isWritable()) {
-            Lane lane = lanes.get(turn);
-            if (lane.frames.isEmpty() || (copyFrame(lane, buffer) && turnBytes >= TURN_BYTES)) {
-                turn = (turn + 1) % lanes.size();
+            Subqueue subqueue = subqueues.get(turn);
+            if (subqueue.frames.isEmpty() || (copyFrame(subqueue, buffer) && turnBytes >= TURN_BYTES)) {
+                turn = (turn + 1) % subqueues.size();
                 turnBytes = 0;
             }
         }
     }
 
-    /** Continues to copy the lane's first frame, and returns whether it is complete. */
-    private boolean copyFrame(Lane lane, ByteBuf buffer) {
-        ByteBuffer[] parts = lane.frames.element();
+    /** Continues to copy the subqueue's first frame, and returns whether it is complete. */
+    private boolean copyFrame(Subqueue subqueue, ByteBuf buffer) {
+        ByteBuffer[] parts = subqueue.frames.element();
         for (; nextPart < parts.length; nextPart++) {
             ByteBuffer part = parts[nextPart];
             int bytes = Math.min(part.remaining(), buffer.writableBytes());
@@ -125,12 +125,12 @@ final class SendQueue {
             }
         }
         long frameBytes = Integer.BYTES + (long) parts[0].getInt(0);
-        lane.frames.remove();
-        lane.bytes.addAndGet(-frameBytes);
+        subqueue.frames.remove();
+        subqueue.bytes.addAndGet(-frameBytes);
         turnBytes += frameBytes;
         nextPart = 0;
-        if (lane.frames.isEmpty()) {
-            lane.busyTicks.lazySet(0);
+        if (subqueue.frames.isEmpty()) {
+            subqueue.busyTicks.lazySet(0);
         }
         return true;
     }

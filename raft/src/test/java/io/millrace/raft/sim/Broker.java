@@ -58,7 +58,7 @@ final class Broker<P extends SimulatedBrokers.BrokerProcess> extends Machine {
     void start() {
         if (process == null && !staysDown) {
             startedMicros = environment.timeline.nowMicros();
-            environment.trace.lane(id, Trace.Lane.UP);
+            environment.trace.setStatus(id, Trace.Status.UP);
             environment.note("broker " + id + " starts");
             startCount++;
             P started = cluster.processOn(id.value());
@@ -120,7 +120,7 @@ final class Broker<P extends SimulatedBrokers.BrokerProcess> extends Machine {
         }
         process = null;
         paused = false;
-        environment.trace.lane(id, Trace.Lane.DOWN);
+        environment.trace.setStatus(id, Trace.Status.DOWN);
         environment.note("broker " + id + (powerLoss ? " loses power" : " is killed"));
         members.clear();
         stopProcess(powerLoss);
@@ -141,7 +141,7 @@ final class Broker<P extends SimulatedBrokers.BrokerProcess> extends Machine {
         if (isResponsive()) {
             paused = true;
             int run = startCount;
-            environment.trace.lane(id, Trace.Lane.PAUSED);
+            environment.trace.setStatus(id, Trace.Status.PAUSED);
             environment.note("broker " + id + " pauses for " + micros / 1_000 + " ms");
             clock.setFrozen(freezeClock);
             running().forEach(replica -> replica.pause(micros, freezeClock));
@@ -156,7 +156,7 @@ final class Broker<P extends SimulatedBrokers.BrokerProcess> extends Machine {
     void resume() {
         if (paused) {
             paused = false;
-            environment.trace.lane(id, Trace.Lane.UP);
+            environment.trace.setStatus(id, Trace.Status.UP);
             clock.setFrozen(false);
             members.forEach(SimulatedMember::start);
             running().forEach(RunningReplica::resume);

@@ -164,7 +164,7 @@ final class RunningReplica implements MemberHarness.Simulator {
     void pause(long micros, boolean freezeClock) {
         paused = true;
         raft.pause();
-        world.lane(id(), Trace.Lane.PAUSED);
+        world.setStatus(id(), Trace.Status.PAUSED);
         world.trace.fault(id(), "pauses for " + micros + " µs" + (freezeClock ? ", including its clock" : ""));
         member.clock.setFrozen(freezeClock);
         world.timeline.after(micros, this::resume);
@@ -173,7 +173,7 @@ final class RunningReplica implements MemberHarness.Simulator {
     void resume() {
         if (!stopped && paused) {
             paused = false;
-            world.lane(id(), Trace.Lane.UP);
+            world.setStatus(id(), Trace.Status.UP);
             world.trace.fault(id(), "resumes");
             member.clock.setFrozen(false);
             raft.resume();

@@ -256,7 +256,7 @@ final class SimulatedMember {
         world.checks.started(id, disk.synced());
         RunningReplica started = new RunningReplica(this, startCount, world, random.split());
         replica = started;
-        world.lane(id, Trace.Lane.UP);
+        world.setStatus(id, Trace.Status.UP);
         world.trace.at(id, Trace.START_MARK, "starts", started.state());
         started.startUp();
     }
@@ -315,7 +315,7 @@ final class SimulatedMember {
             return false;
         }
         world.trace.at(id, Trace.STOP_MARK, reason, running.state());
-        world.lane(id, Trace.Lane.DOWN);
+        world.setStatus(id, Trace.Status.DOWN);
         running.stop();
         disk.onStopped();
         replica = null;

@@ -133,9 +133,9 @@ final class World {
     }
 
     /** Updates a member's status in the trace. On shared machines, the broker does that instead. */
-    void lane(NodeId node, Trace.Lane lane) {
+    void setStatus(NodeId node, Trace.Status status) {
         if (name.isEmpty()) {
-            trace.lane(node, lane);
+            trace.setStatus(node, status);
         }
     }
 

@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class SendQueueTest {
-    private static final List<GroupKey> LANES =
+    private static final List<GroupKey> SUBQUEUES =
             List.of(new GroupKey(0, 0), ReservedAddresses.ACTORS, PeerFixtures.GROUP);
 
     private static final long BUDGET_BYTES = 256L << 20;
@@ -26,31 +26,31 @@ class SendQueueTest {
     private final ByteBuf sent = Unpooled.buffer();
 
     @Test
-    void backlogDelaysOtherLanesByOneTurn() {
+    void backlogDelaysOtherSubqueuesByOneTurn() {
         for (int i = 0; i < 10; i++) {
             add(2, new byte[200_000]);
         }
         drain(1_000);
         add(0, new byte[1]);
         add(1, new byte[2]);
-        assertThat(LANES.stream().map(queue::bytes)).containsExactly(6L, 7L, 2_000_050L);
+        assertThat(SUBQUEUES.stream().map(queue::bytes)).containsExactly(6L, 7L, 2_000_050L);
         assertThat(drainFrames()).extracting(frame -> (int) frame.get(0)).startsWith(2, 0, 1, 2);
     }
 
     @Test
-    void framesStayIntactAndInOrderWithinEachLane() {
+    void framesStayIntactAndInOrderWithinEachSubqueue() {
         Random random = new Random(1);
         List<ByteBuffer> added = new ArrayList<>();
         for (int i = 0; i < 500; i++) {
             byte[] body = new byte[random.nextInt(random.nextBoolean() ? 3 : 50_000)];
             random.nextBytes(body);
-            added.add(add(random.nextInt(LANES.size()), body));
+            added.add(add(random.nextInt(SUBQUEUES.size()), body));
             drain(random.nextInt(random.nextBoolean() ? 8 : 40_000));
         }
-        Comparator<ByteBuffer> byLane = Comparator.comparing(frame -> frame.get(0));
-        assertThat(drainFrames().stream().sorted(byLane).toList())
-                .isEqualTo(added.stream().sorted(byLane).toList());
-        assertThat(LANES.stream().map(queue::bytes)).containsOnly(0L);
+        Comparator<ByteBuffer> bySubqueue = Comparator.comparing(frame -> frame.get(0));
+        assertThat(drainFrames().stream().sorted(bySubqueue).toList())
+                .isEqualTo(added.stream().sorted(bySubqueue).toList());
+        assertThat(SUBQUEUES.stream().map(queue::bytes)).containsOnly(0L);
         assertThat(budget.bytes()).isZero();
     }
 
@@ -68,15 +68,15 @@ class SendQueueTest {
 
         fill(queue, PeerFixtures.GROUP, 1_000);
         assertThat(queue.bytes()).isGreaterThanOrEqualTo(BUDGET_BYTES / 4);
-        fill(queue, LANES.get(0), 1_000);
-        assertThat(queue.bytes(LANES.get(0))).isGreaterThanOrEqualTo(BUDGET_BYTES / 8);
+        fill(queue, SUBQUEUES.get(0), 1_000);
+        assertThat(queue.bytes(SUBQUEUES.get(0))).isGreaterThanOrEqualTo(BUDGET_BYTES / 8);
         assertThat(budget.bytes()).isLessThan(BUDGET_BYTES);
         assertThat(new SendQueue(budget).admits(PeerFixtures.GROUP, true))
-                .as("an empty lane")
+                .as("an empty subqueue")
                 .isTrue();
 
         stalled.forEach(SendQueue::close);
-        fill(stalled.get(0), LANES.get(0), 1);
+        fill(stalled.get(0), SUBQUEUES.get(0), 1);
         assertThat(budget.bytes()).isEqualTo(queue.bytes());
     }
 
@@ -86,10 +86,10 @@ class SendQueueTest {
         }
     }
 
-    /** Queues a frame that starts with the number of its lane, and returns a copy. */
-    private ByteBuffer add(int lane, byte[] body) {
-        List<ByteBuffer> parts = List.of(ByteBuffer.wrap(new byte[] {(byte) lane}), ByteBuffer.wrap(body));
-        queue.add(LANES.get(lane), parts.stream().map(ByteBuffer::duplicate).toList());
+    /** Queues a frame that starts with the number of its subqueue, and returns a copy. */
+    private ByteBuffer add(int subqueue, byte[] body) {
+        List<ByteBuffer> parts = List.of(ByteBuffer.wrap(new byte[] {(byte) subqueue}), ByteBuffer.wrap(body));
+        queue.add(SUBQUEUES.get(subqueue), parts.stream().map(ByteBuffer::duplicate).toList());
         return PeerFixtures.concat(parts);
     }
 

@@ -28,13 +28,13 @@ final class EffectQueue {
         }
     }
 
-    record Attempt(FairQueue.Started<Effect> slot, FairQueue<Effect> lane) {
+    record Attempt(FairQueue.Started<Effect> slot, FairQueue<Effect> queue) {
         Effect effect() {
             return slot.task();
         }
 
         private void finish() {
-            lane.finish(slot, 1); // equal charges serve the tenants in turn
+            queue.finish(slot, 1); // equal charges serve the tenants in turn
         }
     }
 
@@ -42,7 +42,7 @@ final class EffectQueue {
     private final FairQueue<Effect> retries = new FairQueue<>(2 * IN_FLIGHT_MAX);
     private final FairQueue<Effect> messageRetries = new FairQueue<>(2 * MESSAGE_RETRIES_MAX);
     private final FairQueue<Effect> longPolls = new FairQueue<>(2 * LONG_POLLS_MAX);
-    private final List<FairQueue<Effect>> lanes = List.of(firstAttempts, retries, messageRetries, longPolls);
+    private final List<FairQueue<Effect>> queues = List.of(firstAttempts, retries, messageRetries, longPolls);
     private final Map<Object, Failure> failures = new LinkedHashMap<>();
 
     void add(Effect effect) {
@@ -58,9 +58,9 @@ final class EffectQueue {
 
     /** Starts as many attempts as the limits allow, each as its tenant. */
     void start(Consumer<Attempt> perform) {
-        for (FairQueue<Effect> lane : lanes) {
-            for (var slot = lane.start(); slot != null; slot = lane.start()) {
-                Attempt attempt = new Attempt(slot, lane);
+        for (FairQueue<Effect> queue : queues) {
+            for (var slot = queue.start(); slot != null; slot = queue.start()) {
+                Attempt attempt = new Attempt(slot, queue);
                 slot.tenant().run(() -> perform.accept(attempt));
             }
         }

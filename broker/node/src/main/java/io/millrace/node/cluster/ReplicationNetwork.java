@@ -16,10 +16,10 @@ import java.util.function.Supplier;
 /** The setup of this broker's {@link PeerConnections}. */
 public final class ReplicationNetwork {
     private static final String OUTBOUND_HOST = "akka.remote.artery.advanced.tcp.outbound-client-hostname";
-    /** The limit for each lane to a peer. Beyond it the peer is down or far behind, and Raft will resend. */
+    /** The limit for each subqueue to a peer. Beyond it the peer is down or far behind, and Raft will resend. */
     private static final long QUEUE_BYTES_MAX = 64L << 20;
 
-    /** The limit for all lanes together. The backlog of stalled peers gets half of it. */
+    /** The limit for all subqueues together. The backlog of stalled peers gets half of it. */
     private static final long SEND_BYTES_MAX = HeapBudget.REPLICATION_SEND.bytes();
     /**
      * The frame size limit. An entry is sent in one frame, and is normally no larger than a request. After

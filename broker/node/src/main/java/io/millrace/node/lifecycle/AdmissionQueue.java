@@ -30,10 +30,10 @@ final class AdmissionQueue {
             .thenComparing(ReplicaId::topic);
 
     /** The starts with one reason. */
-    private record Lane(StartReason reason, StartRequests requested, Set<ReplicaId> inProgress) {}
+    private record ReasonQueue(StartReason reason, StartRequests requested, Set<ReplicaId> inProgress) {}
 
-    /** The lane that was served last is at the end, so that no reason starves another. */
-    private final List<Lane> lanes = new ArrayList<>();
+    /** The reason that was served last is at the end, so that no reason starves another. */
+    private final List<ReasonQueue> byReason = new ArrayList<>();
 
     /** The replicas that wait only for a slot, each with the time at which it entered. */
     private final Map<ReplicaId, Long> queue = new LinkedHashMap<>();
@@ -48,20 +48,20 @@ final class AdmissionQueue {
         for (StartReason reason : StartReason.values()) {
             var requested = new StartRequests(
                     () -> reason == StartReason.OPEN ? new TreeSet<>(NEWEST_FIRST) : new LinkedHashSet<>());
-            lanes.add(new Lane(reason, requested, new HashSet<>()));
+            byReason.add(new ReasonQueue(reason, requested, new HashSet<>()));
         }
     }
 
     /** Requests a start. A repeated request keeps its position. */
     void request(ReplicaId id, StartReason reason) {
         if (!isInitiated(id)) {
-            laneOf(reason).requested().add(id, ownerOf.apply(id));
+            queueOf(reason).requested().add(id, ownerOf.apply(id));
         }
     }
 
     /** Withdraws a request, unless its start is already in progress. */
     void withdraw(ReplicaId id, StartReason reason) {
-        laneOf(reason).requested().remove(id);
+        queueOf(reason).requested().remove(id);
     }
 
     void requestJoin(ReplicaId id, long nowMillis) {
@@ -97,22 +97,22 @@ final class AdmissionQueue {
     /** Moves as many requested starts into the queue as may be in progress. */
     void fill(int slots, boolean onlyForClients, long nowMillis) {
         int inProgress =
-                lanes.stream().mapToInt(lane -> lane.inProgress().size()).sum();
+                byReason.stream().mapToInt(it -> it.inProgress().size()).sum();
         for (; inProgress < Math.max(1, slots / 2); inProgress++) {
-            Lane lane = lanes.stream()
+            ReasonQueue served = byReason.stream()
                     .filter(it -> !onlyForClients || it.reason() == StartReason.CLIENT)
                     .filter(it -> !it.requested().isEmpty() && it.inProgress().size() < it.reason().concurrentMax)
                     .findFirst()
                     .orElse(null);
-            if (lane == null) {
+            if (served == null) {
                 return;
             }
-            ReplicaId id = lane.requested().next();
+            ReplicaId id = served.requested().next();
             removeRequests(id);
-            lane.inProgress().add(id);
+            served.inProgress().add(id);
             queue.putIfAbsent(id, nowMillis);
-            lanes.remove(lane);
-            lanes.add(lane);
+            byReason.remove(served);
+            byReason.add(served);
         }
     }
 
@@ -129,7 +129,7 @@ final class AdmissionQueue {
         suspended.remove(id);
         queue.remove(id);
         removeRequests(id);
-        lanes.forEach(lane -> lane.inProgress().remove(id));
+        byReason.forEach(it -> it.inProgress().remove(id));
     }
 
     /** Returns whether the replica waits only for a slot. */
@@ -147,16 +147,16 @@ final class AdmissionQueue {
     }
 
     private boolean isInitiated(ReplicaId id) {
-        return lanes.stream().anyMatch(lane -> lane.inProgress().contains(id));
+        return byReason.stream().anyMatch(it -> it.inProgress().contains(id));
     }
 
     private void removeRequests(ReplicaId id) {
-        lanes.forEach(lane -> lane.requested().remove(id));
+        byReason.forEach(it -> it.requested().remove(id));
     }
 
-    private Lane laneOf(StartReason reason) {
-        return lanes.stream()
-                .filter(lane -> lane.reason() == reason)
+    private ReasonQueue queueOf(StartReason reason) {
+        return byReason.stream()
+                .filter(it -> it.reason() == reason)
                 .findFirst()
                 .orElseThrow();
     }

@@ -21,19 +21,19 @@ import java.util.TreeSet;
  * </pre>
  */
 public final class SequenceChart {
-    private static final int LANE_COLUMNS = 11;
+    private static final int MEMBER_WIDTH = 11;
 
     private final SortedSet<NodeId> nodes = new TreeSet<>();
-    private final TreeMap<NodeId, Integer> laneOf = new TreeMap<>();
+    private final TreeMap<NodeId, Integer> positionOf = new TreeMap<>();
     private final StringBuilder text = new StringBuilder();
 
     private SequenceChart(List<Trace.Line> lines) {
         for (Trace.Line line : lines) {
-            nodes.addAll(line.lanes().keySet());
+            nodes.addAll(line.statuses().keySet());
         }
-        int lane = 0;
+        int position = 0;
         for (NodeId node : nodes) {
-            laneOf.put(node, lane++);
+            positionOf.put(node, position++);
         }
     }
 
@@ -47,16 +47,16 @@ public final class SequenceChart {
     private void header() {
         text.append(String.format(Locale.ROOT, "%13s  ", "ms"));
         for (NodeId node : nodes) {
-            text.append(String.format(Locale.ROOT, "%-" + LANE_COLUMNS + "s", node));
+            text.append(String.format(Locale.ROOT, "%-" + MEMBER_WIDTH + "s", node));
         }
         text.append("\n");
     }
 
     private void line(Trace.Line line) {
-        char[] columns = new char[nodes.size() * LANE_COLUMNS];
+        char[] columns = new char[nodes.size() * MEMBER_WIDTH];
         Arrays.fill(columns, ' ');
-        laneOf.forEach((node, lane) ->
-                columns[lane * LANE_COLUMNS] = switch (line.lanes().getOrDefault(node, Trace.Lane.DOWN)) {
+        positionOf.forEach((node, position) ->
+                columns[position * MEMBER_WIDTH] = switch (line.statuses().getOrDefault(node, Trace.Status.DOWN)) {
                     case UP -> '│';
                     case PAUSED -> '┊';
                     case DOWN -> ' ';
@@ -67,7 +67,7 @@ public final class SequenceChart {
         } else if (line.event() instanceof Trace.Lost lost) {
             arrow(columns, lost.message(), false);
         } else if (node != null) {
-            columns[laneOf.getOrDefault(node, 0) * LANE_COLUMNS] = line.mark();
+            columns[positionOf.getOrDefault(node, 0) * MEMBER_WIDTH] = line.mark();
         }
         List<String> words = new ArrayList<>();
         if (node != null && !(line.event() instanceof Input.Received)) {
@@ -82,8 +82,8 @@ public final class SequenceChart {
     }
 
     private void arrow(char[] columns, Message message, boolean isDelivered) {
-        int from = laneOf.getOrDefault(message.from(), 0) * LANE_COLUMNS;
-        int to = laneOf.getOrDefault(message.to(), 0) * LANE_COLUMNS;
+        int from = positionOf.getOrDefault(message.from(), 0) * MEMBER_WIDTH;
+        int to = positionOf.getOrDefault(message.to(), 0) * MEMBER_WIDTH;
         int left = Math.min(from, to);
         int right = Math.max(from, to);
         for (int i = left + 1; i < right; i++) {

@@ -33,7 +33,7 @@ public final class Trace {
     }
 
     /** The status of a member, as shown in its column. */
-    public enum Lane {
+    public enum Status {
         UP,
         PAUSED,
         DOWN
@@ -45,7 +45,7 @@ public final class Trace {
     /**
      * One event.
      *
-     * @param lanes the status of all members at that time
+     * @param statuses the status of all members at that time
      */
     public record Line(
             long micros,
@@ -53,7 +53,7 @@ public final class Trace {
             char mark,
             Object event,
             @Nullable MemberState state,
-            Map<NodeId, Lane> lanes) {}
+            Map<NodeId, Status> statuses) {}
 
     private static final char EVENT_MARK = '●';
     public static final char START_MARK = '▲';
@@ -65,7 +65,7 @@ public final class Trace {
     private int count;
     private long hash;
     /** Copied on write, so that lines can share it. */
-    private Map<NodeId, Lane> lanes = Map.of();
+    private Map<NodeId, Status> statuses = Map.of();
 
     public Trace(Timeline timeline) {
         this.timeline = timeline;
@@ -77,7 +77,7 @@ public final class Trace {
     }
 
     public void at(NodeId node, char mark, Object event, MemberState state) {
-        add(new Line(timeline.nowMicros(), node, mark, event, state, lanes));
+        add(new Line(timeline.nowMicros(), node, mark, event, state, statuses));
         mix(state.role().name().hashCode() + ((long) node.value() << 32));
         mix(state.term());
         mix(state.lastIndex() + (state.durableIndex() << 20) + (state.commitIndex() << 40));
@@ -85,7 +85,7 @@ public final class Trace {
 
     /** Records a fault that affects a member, which may be down. */
     public void fault(NodeId node, Object event) {
-        add(new Line(timeline.nowMicros(), node, FAULT_MARK, event, null, lanes));
+        add(new Line(timeline.nowMicros(), node, FAULT_MARK, event, null, statuses));
     }
 
     public void lost(Message message) {
@@ -94,14 +94,14 @@ public final class Trace {
 
     /** Records an event that is not specific to one member. */
     public void global(Object event) {
-        add(new Line(timeline.nowMicros(), null, ' ', event, null, lanes));
+        add(new Line(timeline.nowMicros(), null, ' ', event, null, statuses));
     }
 
     /** Sets the status of a member. */
-    public void lane(NodeId node, Lane lane) {
-        Map<NodeId, Lane> changed = new TreeMap<>(lanes);
-        changed.put(node, lane);
-        lanes = changed;
+    public void setStatus(NodeId node, Status status) {
+        Map<NodeId, Status> changed = new TreeMap<>(statuses);
+        changed.put(node, status);
+        statuses = changed;
     }
 
     private void add(Line line) {

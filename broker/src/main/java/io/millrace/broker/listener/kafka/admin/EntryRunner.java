@@ -84,14 +84,14 @@ final class EntryRunner {
         AtomicInteger next = new AtomicInteger();
         IntFunction<CompletionStage<Void>> start =
                 index -> one(all.get(index), step, failure).thenAccept(result -> results.set(index, result));
-        // Each lane runs one entry at a time and then takes the next one, so a slow entry delays only its own lane.
-        CompletableFuture<?>[] lanes = new CompletableFuture<?>[Math.min(inFlightMax, all.size())];
-        for (int i = 0; i < lanes.length; i++) {
-            CompletableFuture<Void> lane = new CompletableFuture<>();
-            lanes[i] = lane;
-            advance(lane, next, all.size(), start);
+        // Each worker runs one entry at a time and then takes the next one, so a slow entry delays only its worker.
+        CompletableFuture<?>[] workers = new CompletableFuture<?>[Math.min(inFlightMax, all.size())];
+        for (int i = 0; i < workers.length; i++) {
+            CompletableFuture<Void> worker = new CompletableFuture<>();
+            workers[i] = worker;
+            advance(worker, next, all.size(), start);
         }
-        return CompletableFuture.allOf(lanes)
+        return CompletableFuture.allOf(workers)
                 .thenApply(done ->
                         IntStream.range(0, all.size()).mapToObj(results::get).toList());
     }
@@ -105,21 +105,21 @@ final class EntryRunner {
 
     /** Starts entries until one has to wait. It loops, because recursion over completed stages overflows the stack. */
     private static void advance(
-            CompletableFuture<Void> lane, AtomicInteger next, int count, IntFunction<CompletionStage<Void>> start) {
+            CompletableFuture<Void> worker, AtomicInteger next, int count, IntFunction<CompletionStage<Void>> start) {
         for (int index = next.getAndIncrement(); index < count; index = next.getAndIncrement()) {
             CompletableFuture<Void> started = start.apply(index).toCompletableFuture();
             if (!started.isDone() || started.isCompletedExceptionally()) {
                 var unused = started.whenComplete((done, thrown) -> {
                     if (thrown == null) {
-                        advance(lane, next, count, start);
+                        advance(worker, next, count, start);
                     } else {
-                        lane.completeExceptionally(thrown);
+                        worker.completeExceptionally(thrown);
                     }
                 });
                 return;
             }
         }
-        lane.complete(null);
+        worker.complete(null);
     }
 
     private RequestContext context() {
