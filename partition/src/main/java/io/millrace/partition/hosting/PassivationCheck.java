@@ -6,7 +6,7 @@ import java.util.Set;
 
 /**
  * The question whether a replica could passivate now. The replica first starts any cleanup that is due. It responds with
- * {@link ReplicaOwner#onIdle}, or not at all.
+ * {@link ReplicaSupervisor#onIdle}, or not at all.
  *
  * @param urgent whether to ignore cleanup that is due. The replica would then have to wake for it later.
  * @param brokersAllowedToLag the brokers whose replicas need not have the leader's whole log

@@ -5,6 +5,6 @@ import io.millrace.raft.model.LogPosition;
 
 /**
  * The request to passivate, provided that the replica passes the check and its log ends at {@code position}. The sender
- * must hold back all requests until its {@link ReplicaOwner} has the response.
+ * must hold back all requests until its {@link ReplicaSupervisor} has the response.
  */
 public record PassivationRequest(PassivationCheck check, LogPosition position) implements ReplicaMessage {}

@@ -1,6 +1,6 @@
 /**
  * Runs the replicas of a broker. {@code ReplicaSharding} makes each replica a sharded entity that is pinned to its
- * broker, its {@code ReplicaOwner} decides when it stops, and {@code Scrubber} reads the logs in the background to
+ * broker, its {@code ReplicaSupervisor} decides when it stops, and {@code Scrubber} reads the logs in the background to
  * find corruption.
  */
 @NullMarked

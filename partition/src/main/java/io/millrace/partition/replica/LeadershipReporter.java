@@ -1,7 +1,7 @@
 package io.millrace.partition.replica;
 
 import akka.actor.typed.ActorRef;
-import io.millrace.partition.hosting.ReplicaOwner;
+import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.replica.api.LeaderObserved;
@@ -13,17 +13,17 @@ import java.util.Optional;
 final class LeadershipReporter {
     private final ReplicaState state;
     private final ActorRef<PartitionCommand> self;
-    private final ReplicaOwner owner;
+    private final ReplicaSupervisor supervisor;
     private final LedPartitions ledPartitions;
     private final LoadMeter load;
     private List<Integer> inSync = List.of();
 
     LeadershipReporter(
-            ReplicaState state, ActorRef<PartitionCommand> self, ReplicaOwner owner, LedPartitions ledPartitions) {
+            ReplicaState state, ActorRef<PartitionCommand> self, ReplicaSupervisor supervisor, LedPartitions ledPartitions) {
         this.state = state;
         this.load = state.load();
         this.self = self;
-        this.owner = owner;
+        this.supervisor = supervisor;
         this.ledPartitions = ledPartitions;
     }
 
@@ -31,8 +31,8 @@ final class LeadershipReporter {
         return load;
     }
 
-    ReplicaOwner.FirstCampaign firstCampaign() {
-        return owner.firstCampaign();
+    ReplicaSupervisor.FirstCampaign firstCampaign() {
+        return supervisor.firstCampaign();
     }
 
     void reportOffsets() {
@@ -55,7 +55,7 @@ final class LeadershipReporter {
     /** Reports the current term and leader. The report carries this replica's address only while it is serving. */
     void reportLeader() {
         Optional<ActorRef<PartitionCommand>> address = state.isServing() ? Optional.of(self) : Optional.empty();
-        owner.onLeaderObserved(new LeaderObserved(
+        supervisor.onLeaderObserved(new LeaderObserved(
                 state.id(), state.term(), state.leader(), address, state.isServing() ? inSync : List.of()));
     }
 

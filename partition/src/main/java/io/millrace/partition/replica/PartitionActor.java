@@ -16,7 +16,7 @@ import io.millrace.partition.hosting.PassivationCheck;
 import io.millrace.partition.hosting.PassivationRequest;
 import io.millrace.partition.hosting.ReplicaContext;
 import io.millrace.partition.hosting.ReplicaFailure;
-import io.millrace.partition.hosting.ReplicaOwner;
+import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.producer.ManifestPointer;
@@ -72,7 +72,7 @@ import org.jspecify.annotations.Nullable;
  * One replica of a partition: the actor that serves produce and fetch requests on top of a Raft log. Its child, a
  * {@link RaftActor}, replicates the log.
  *
- * <p>This class routes messages to the parts of the replica, and reports failures to its {@link ReplicaOwner},
+ * <p>This class routes messages to the parts of the replica, and reports failures to its {@link ReplicaSupervisor},
  * which decides when it stops. All parts run on this actor's thread. Start reading at {@code RaftEventHandler}.
  */
 public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
@@ -88,7 +88,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private final Supplier<ReplicaSpec> latestSpec;
 
     private final Disk disk;
-    private final ReplicaOwner owner;
+    private final ReplicaSupervisor supervisor;
 
     private final long defaultSegmentBytes;
     private final ActorRef<RaftCommand> raft;
@@ -109,7 +109,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private final RaftEventHandler eventHandler;
     private final IdleDetector idleness;
 
-    /** Whether the owner has asked this actor to stop. */
+    /** Whether the supervisor has asked this actor to stop. */
     private boolean stopping;
 
     private boolean raftStopped;
@@ -125,16 +125,16 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
      * @param spec supplies the current specification; called at the start and on {@link PartitionControl.Reconfigure}
      * @param settings supplies the current settings; called at the start, and at each use of a dynamic setting
      * @param clusterRole supplies the role in this broker's metadata; called for each write
-     * @param owner is notified of leader changes and of the replica's lifecycle
+     * @param supervisor is notified of leader changes and of the replica's lifecycle
      */
     public static Behavior<ReplicaMessage> create(
             Supplier<ReplicaSpec> spec,
             Supplier<PartitionSettings> settings,
             Supplier<ClusterRole> clusterRole,
             ReplicaContext context,
-            ReplicaOwner owner) {
+            ReplicaSupervisor supervisor) {
         return Behaviors.setup(actor -> Behaviors.withTimers(
-                timers -> new PartitionActor(actor, timers, spec, settings, clusterRole, context, owner)));
+                timers -> new PartitionActor(actor, timers, spec, settings, clusterRole, context, supervisor)));
     }
 
     private PartitionActor(
@@ -144,7 +144,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
             Supplier<PartitionSettings> latestSettings,
             Supplier<ClusterRole> clusterRole,
             ReplicaContext context,
-            ReplicaOwner owner) {
+            ReplicaSupervisor supervisor) {
         super(actor);
         ReplicaSpec spec = latestSpec.get();
         PartitionSettings settings = latestSettings.get();
@@ -152,13 +152,13 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         this.latestSpec = latestSpec;
 
         this.disk = context.disk();
-        this.owner = owner;
+        this.supervisor = supervisor;
 
         this.defaultSegmentBytes = context.log().segmentBytes();
         AtomicLong logStartOffset = new AtomicLong();
         AtomicReference<@Nullable ManifestPointer> manifest = new AtomicReference<>();
         this.raft = spawnRaftMember(
-                actor, spec, context, owner, () -> new PartitionStateMachine(spec.dedup(), logStartOffset.get())
+                actor, spec, context, supervisor, () -> new PartitionStateMachine(spec.dedup(), logStartOffset.get())
                         .withManifest(manifest.get()));
 
         long snapshotIntervalBytes = Math.max(1, context.log().segmentBytes() / PRODUCER_SNAPSHOTS_PER_SEGMENT);
@@ -166,7 +166,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         ProducerMemory.Account memory = context.producerMemory()
                 .open(spec.id(), (bytes, millis) -> self.tell(new ProducerEvictor.Share(bytes, millis)));
         this.producerState = new ProducerStateManager(
-                actor, spec.id(), spec.dedup(), disk, snapshotIntervalBytes, memory, new ProducerStateOwner());
+                actor, spec.id(), spec.dedup(), disk, snapshotIntervalBytes, memory, new ProducerStateListener());
         this.state = new ReplicaState(
                 spec,
                 raft,
@@ -174,7 +174,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 producerState::transactions,
                 logStartOffset,
                 manifest,
-                new LoadMeter(owner::onUsed));
+                new LoadMeter(supervisor::onUsed));
         WriteAdmission admission = new WriteAdmission(
                 spec.dedup().isPresent(),
                 () -> latestSettings.get().producerExpiryMillis(),
@@ -184,7 +184,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 TopicName.isInternal(spec.id().topic()));
 
         this.evictor = new ProducerEvictor(memory, state, raft, producerState, admission, context);
-        this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), owner, context.ledPartitions());
+        this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), supervisor, context.ledPartitions());
         this.writes = new WriteHandler(
                 state,
                 settings,
@@ -234,7 +234,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
     private void onFrequentCheck(FrequentCheck frequent) {
         if (compaction.isCleaning()) {
-            owner.onUsed(); // After a stop, the round would start from its beginning.
+            supervisor.onUsed(); // After a stop, the round would start from its beginning.
         }
         retention.applyRetention(
                 new PartitionControl.ApplyRetention(frequent.check().nowMillis()));
@@ -245,7 +245,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
             ActorContext<ReplicaMessage> actor,
             ReplicaSpec spec,
             ReplicaContext context,
-            ReplicaOwner owner,
+            ReplicaSupervisor supervisor,
             Supplier<StateMachine> snapshotMachines) {
         Membership initial = Membership.ofVoters(
                 spec.bootstrapBrokers().stream().map(NodeId::new).collect(Collectors.toCollection(TreeSet::new)));
@@ -258,7 +258,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 snapshotMachines,
                 ProducerSnapshotStore::deleteAll,
                 batches -> ReserveWrites.usesReserve(spec.id().topic(), batches),
-                owner::onUsed,
+                supervisor::onUsed,
                 RecoveryRecords.forMember(spec.recovery(), spec.id().brokerId()));
         long segmentBytes = spec.segments().bytes().orElse(context.log().segmentBytes());
         ActorRef<RaftCommand> member = actor.spawn(
@@ -354,7 +354,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
     /** A rejected write is a use too, because its producer will retry it. */
     private void onProduce(Produce produce) {
-        owner.onUsed();
+        supervisor.onUsed();
         writes.write(produce);
     }
 
@@ -366,7 +366,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     /** A fetch that skips empty batches sends itself again, and so can arrive after the decision to passivate. */
     private void onFetch(Fetch fetch) {
         if (passivating) {
-            owner.onReturned(fetch);
+            supervisor.onReturned(fetch);
         } else {
             reads.read(fetch);
         }
@@ -460,10 +460,10 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         }
     }
 
-    private final class ProducerStateOwner implements ProducerStateManager.Listener {
+    private final class ProducerStateListener implements ProducerStateManager.Listener {
         @Override
         public void onProgress() {
-            owner.onUsed(); // A long replay would never finish if the replica were stopped as unused.
+            supervisor.onUsed(); // A long replay would never finish if the replica were stopped as unused.
             eventHandler.onProducerStateAdvanced();
         }
 
@@ -518,18 +518,18 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private void onPassivationCheck(PassivationCheck check) {
         if (isIdle(check)) {
             raft.tell(new RaftCommand.CheckIdle(
-                    state.commitIndex(), check.brokersAllowedToLag(), false, idle -> idle.ifPresent(owner::onIdle)));
+                    state.commitIndex(), check.brokersAllowedToLag(), false, idle -> idle.ifPresent(supervisor::onIdle)));
         }
     }
 
     private void onPassivationRequest(PassivationRequest request) {
         PassivationCheck check = request.check();
         if (!isIdle(check) || request.position().index() != state.commitIndex() || state.manifest() != null) {
-            owner.onPassivationRefused();
+            supervisor.onPassivationRefused();
             return;
         }
         passivating = true;
-        reads.drainDelayedFetches(owner::onReturned);
+        reads.drainDelayedFetches(supervisor::onReturned);
         var summarize = idleness.summarize(check.cleanup().nowMillis());
         ActorRef<ReplicaMessage> self = getContext().getSelf();
         raft.tell(new RaftCommand.CheckIdle(
@@ -556,7 +556,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private void onRaftPassivated(RaftPassivated result) {
         if (state.isStopped() || result.summary().isEmpty()) {
             passivating = false;
-            owner.onPassivationRefused();
+            supervisor.onPassivationRefused();
             return;
         }
         summary = result.summary().orElseThrow();
@@ -569,7 +569,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         stopping = true;
         if (!state.isStopped()) {
             producerState.saveBeforeStop();
-            reads.drainDelayedFetches(owner::onReturned);
+            reads.drainDelayedFetches(supervisor::onReturned);
             stopServing("the replica is stopping");
         }
         return stopIfDone();
@@ -588,7 +588,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private Behavior<ReplicaMessage> onRaftStopped(String reason) {
         raftStopped = true;
         if (summary != null) {
-            owner.onPassivated(summary);
+            supervisor.onPassivated(summary);
             return Behaviors.stopped();
         }
         fail(ReplicaFailure.Kind.TRANSIENT, reason);
@@ -620,10 +620,10 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         }
     }
 
-    /** The actor stays alive until its owner stops it, so that every request that was sent to it gets a response. */
+    /** The actor stays alive until its supervisor stops it, so that every request that was sent to it gets a response. */
     private void endRun(ReplicaFailure.Kind kind, String reason) {
         stopServing(reason);
-        owner.onFailed(new ReplicaFailure(kind, reason));
+        supervisor.onFailed(new ReplicaFailure(kind, reason));
     }
 
     /** Stops serving for good, and completes every pending request. */

@@ -2,7 +2,7 @@ package io.millrace.partition.replica;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
-import io.millrace.partition.hosting.ReplicaOwner;
+import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.replica.fetch.ReadHandler;
 import io.millrace.partition.replica.produce.WriteHandler;
 import io.millrace.partition.replica.replay.ProducerStateManager;
@@ -134,10 +134,10 @@ final class RaftEventHandler {
         state.skipRecordsThatAreNotStored();
         retention.onStarted();
         producerState.onStarted(started);
-        ReplicaOwner.FirstCampaign campaign = leadership.firstCampaign();
-        if (campaign == ReplicaOwner.FirstCampaign.POSTPONED) {
+        ReplicaSupervisor.FirstCampaign campaign = leadership.firstCampaign();
+        if (campaign == ReplicaSupervisor.FirstCampaign.POSTPONED) {
             raft.tell(new RaftCommand.PostponeCampaign(POSTPONEMENT_MILLIS));
-        } else if (campaign == ReplicaOwner.FirstCampaign.AT_ONCE) {
+        } else if (campaign == ReplicaSupervisor.FirstCampaign.AT_ONCE) {
             // The preferred leader does not wait for an election timeout. If there is a leader, it loses the pre-vote.
             raft.tell(RaftCommand.Campaign.INSTANCE);
         }

@@ -10,7 +10,7 @@ public interface ReplicaMessage {
         INSTANCE
     }
 
-    /** Makes a replica fail its pending requests, close its log and stop. Only its owner sends this. */
+    /** Makes a replica fail its pending requests, close its log and stop. Only its supervisor sends this. */
     enum Stop implements ReplicaMessage {
         INSTANCE
     }

@@ -13,7 +13,7 @@ import io.millrace.partition.hosting.PassivationCheck;
 import io.millrace.partition.hosting.PassivationRequest;
 import io.millrace.partition.hosting.ReplicaContext;
 import io.millrace.partition.hosting.ReplicaFailure;
-import io.millrace.partition.hosting.ReplicaOwner;
+import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.ReplicaMetrics;
@@ -295,7 +295,7 @@ public final class ReplicaGroup implements AutoCloseable {
                                 () -> settings,
                                 () -> clusterRoles.getOrDefault(broker, ClusterRole.INITIAL),
                                 context,
-                                new Owner(broker, onFailed)))));
+                                new Supervisor(broker, onFailed)))));
     }
 
     /** Sends a reassignment to all running replicas. */
@@ -476,11 +476,11 @@ public final class ReplicaGroup implements AutoCloseable {
         return summaries.remove();
     }
 
-    private final class Owner implements ReplicaOwner {
+    private final class Supervisor implements ReplicaSupervisor {
         private final int broker;
         private final Consumer<ReplicaFailure> onFailed;
 
-        Owner(int broker, Consumer<ReplicaFailure> onFailed) {
+        Supervisor(int broker, Consumer<ReplicaFailure> onFailed) {
             this.broker = broker;
             this.onFailed = onFailed;
         }

@@ -152,7 +152,7 @@ public sealed interface Input {
      * all members in any role, and the current leader applies it one change at a time.
      *
      * @param voters the target voters; empty keeps the current ones
-     * @param votersForWrites the number of voters that the owner needs to accept writes
+     * @param votersForWrites the number of voters that the state machine needs to accept writes
      */
     record TargetVoters(Set<NodeId> voters, int votersForWrites) implements Input {
         public TargetVoters(Set<NodeId> voters) {

@@ -38,17 +38,17 @@ final class CommandBuffer extends BehaviorInterceptor<RaftCommand, RaftCommand> 
 
     private final Shortcut shortcut;
     private final ActorRef<RaftCommand> self;
-    private final ActorRef<RaftEvent> owner;
+    private final ActorRef<RaftEvent> parent;
     private final ArrayDeque<RaftCommand> waiting = new ArrayDeque<>(0);
     private final ArrayDeque<RaftCommand> deferred = new ArrayDeque<>(0);
     private boolean paused = true;
     private boolean nextScheduled;
 
     /** Creates a paused buffer, because the actor first replays its journal. */
-    CommandBuffer(ActorRef<RaftCommand> self, ActorRef<RaftEvent> owner, Shortcut shortcut) {
+    CommandBuffer(ActorRef<RaftCommand> self, ActorRef<RaftEvent> parent, Shortcut shortcut) {
         super(RaftCommand.class);
         this.self = self;
-        this.owner = owner;
+        this.parent = parent;
         this.shortcut = shortcut;
     }
 
@@ -113,7 +113,7 @@ final class CommandBuffer extends BehaviorInterceptor<RaftCommand, RaftCommand> 
             message.frame().release();
         } else if (command instanceof RaftCommand.ReadIndex read) {
             var overloaded = new ReadOutcome.Rejected(ReadOutcome.Reason.OVERLOADED);
-            owner.tell(new RaftEvent.ReadIndexResult(read.readId(), overloaded));
+            parent.tell(new RaftEvent.ReadIndexResult(read.readId(), overloaded));
         } else if (command instanceof RaftCommand.Propose || command instanceof RaftCommand.Internal) {
             queue.add(command);
         } else if (!(command instanceof RaftCommand.Deliver)) {

@@ -282,7 +282,7 @@ final class LogSender {
     }
 
     private Input onEntriesRead(EntriesRead read) {
-        // The owner logs corruption once, whereas this read is repeated for as long as the follower needs the entries.
+        // The parent logs corruption once, whereas this read is repeated for as long as the follower needs the entries.
         if (read.failure() != null && LogCorruption.find(read.failure()).isEmpty()) {
             actor.log()
                     .warn(

@@ -465,7 +465,7 @@ final class LogWriter {
     }
 
     private void fail(String description, Exception cause) {
-        actor.log().debug("{}", description, cause); // the replica's owner logs the error once
+        actor.log().debug("{}", description, cause); // the replica's supervisor logs the error once
         close();
         boolean ioError = cause instanceof IOException && !(cause instanceof LogCorruptedException);
         listener.tell(new Failed(description + ": " + cause.getMessage(), ioError));

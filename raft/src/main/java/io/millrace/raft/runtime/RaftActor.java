@@ -66,7 +66,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     private final CommandBuffer buffer;
     private final RaftGroup group;
     private final RaftContext context;
-    private final ActorRef<RaftEvent> owner;
+    private final ActorRef<RaftEvent> parent;
     private final DiskLogLocation location;
     private final ActorRef<LogWriter.Command> writer;
 
@@ -76,11 +76,11 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     /**
      * Creates the actor's behavior.
      *
-     * @param owner receives the events that its state machine needs; see {@link RaftEvent}
+     * @param parent receives the events that its state machine needs; see {@link RaftEvent}
      */
-    public static Behavior<RaftCommand> create(RaftGroup group, RaftContext context, ActorRef<RaftEvent> owner) {
+    public static Behavior<RaftCommand> create(RaftGroup group, RaftContext context, ActorRef<RaftEvent> parent) {
         return Behaviors.setup(actor -> Behaviors.withTimers(timers -> {
-            RaftActor behavior = new RaftActor(actor, timers, group, context, owner);
+            RaftActor behavior = new RaftActor(actor, timers, group, context, parent);
             return Behaviors.intercept(() -> behavior.buffer, behavior);
         }));
     }
@@ -90,14 +90,14 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
             TimerScheduler<RaftCommand> timers,
             RaftGroup group,
             RaftContext context,
-            ActorRef<RaftEvent> owner) {
+            ActorRef<RaftEvent> parent) {
         super(PersistenceId.ofUniqueId(group.id().persistenceId()));
         this.actor = actor;
         this.timers = timers;
-        this.buffer = new CommandBuffer(actor.getSelf(), owner, this::handleIfRunning);
+        this.buffer = new CommandBuffer(actor.getSelf(), parent, this::handleIfRunning);
         this.group = group;
         this.context = context;
-        this.owner = owner;
+        this.parent = parent;
         this.location = new DiskLogLocation(group, context, SECURE_RANDOM::nextLong);
         this.writer = actor.spawn(
                 LogWriter.create(
@@ -144,7 +144,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
                 .onSignal(
                         RecoveryFailed.class,
                         (state, failed) ->
-                                owner.tell(new RaftEvent.Failed("cannot read term and vote from the journal: "
+                                parent.tell(new RaftEvent.Failed("cannot read term and vote from the journal: "
                                         + failed.getFailure().getMessage())))
                 .onSignal(
                         PostStop.class,
@@ -187,7 +187,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         try {
             if (command instanceof WriterStopped) {
                 if (quarantined) {
-                    owner.tell(new RaftEvent.Quarantined());
+                    parent.tell(new RaftEvent.Quarantined());
                 }
                 return Effect().stop();
 
@@ -210,7 +210,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
                     : toEffect(running.on(command));
         } catch (RuntimeException e) {
             actor.getLog().error("{} stops", group.id(), e);
-            owner.tell(new RaftEvent.Failed(String.valueOf(e.getMessage())));
+            parent.tell(new RaftEvent.Failed(String.valueOf(e.getMessage())));
             return Effect().stop();
         }
     }
@@ -235,9 +235,9 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         } else if (command instanceof ConfigurationRead read) {
             return recoverFromLog(read);
         } else if (command instanceof RaftCommand.Propose propose) {
-            owner.tell(new RaftEvent.ProposalRejected(propose.proposalId(), propose.term()));
+            parent.tell(new RaftEvent.ProposalRejected(propose.proposalId(), propose.term()));
         } else if (command instanceof RaftCommand.ReadIndex read) {
-            owner.tell(new RaftEvent.ReadIndexResult(
+            parent.tell(new RaftEvent.ReadIndexResult(
                     read.readId(), new ReadOutcome.Rejected(ReadOutcome.Reason.NO_LEADER)));
         } else if (command instanceof RaftCommand.SetMembers
                 || command instanceof RaftCommand.SetTarget
@@ -348,7 +348,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
                 dispatchers.lookup(DispatcherSelector.fromConfig(RaftContext.SNAPSHOT_DISPATCHER)),
                 new Random(),
                 (input, output) -> {});
-        member = new RaftMember(environment, buffer, group, context, owner, writer, state, found);
+        member = new RaftMember(environment, buffer, group, context, parent, writer, state, found);
         buffer.redeliverDeferred();
         if (location.lossMark() != LossMark.NONE && !state.recovering()) {
             writer.tell(LogWriter.ClearLossMark.INSTANCE); // A recovering member does this when it has caught up.
@@ -356,7 +356,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     }
 
     private Effect<PersistedHardState, PersistedHardState> fail(LogWriter.Failed failed) {
-        owner.tell(new RaftEvent.Failed(failed.problem(), failed.ioError()));
+        parent.tell(new RaftEvent.Failed(failed.problem(), failed.ioError()));
         return Effect().stop();
     }
 }

@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/** Commands to a {@link RaftActor} from its owner, the replica's state machine on the same node. */
+/** Commands to a {@link RaftActor} from its parent, the replica's state machine on the same node. */
 public sealed interface RaftCommand {
     /** Messages that only the actor sends to itself. */
     non-sealed interface Internal extends RaftCommand {}
@@ -21,7 +21,7 @@ public sealed interface RaftCommand {
      * Replicates the payload as one entry, if this member is still the leader in {@code term}. The response is
      * {@link RaftEvent.ProposalAppended} or {@link RaftEvent.ProposalRejected}.
      *
-     * @param proposalId chosen by the owner and echoed in the response
+     * @param proposalId chosen by the parent and echoed in the response
      */
     record Propose(long term, long proposalId, EntryType type, Payload payload) implements RaftCommand {
         public Propose(long term, long proposalId, Payload payload) {
@@ -29,7 +29,7 @@ public sealed interface RaftCommand {
         }
     }
 
-    /** A message from another member that arrived through the owner, because this member was not running yet. */
+    /** A message from another member that arrived through the parent, because this member was not running yet. */
     record Deliver(Message message) implements RaftCommand {}
 
     /** Sets the desired voters and learners. See {@link io.millrace.raft.message.Input.TargetMembers}. */
@@ -44,7 +44,7 @@ public sealed interface RaftCommand {
      * Sets the target voters of a reassignment, which the current leader works toward. The target is not persisted.
      *
      * @param voters empty to keep the current members
-     * @param votersForWrites the number of voters that the owner needs to accept writes
+     * @param votersForWrites the number of voters that the parent needs to accept writes
      */
     record SetTarget(Set<NodeId> voters, int votersForWrites) implements RaftCommand {
         public SetTarget(Set<NodeId> voters) {
@@ -57,7 +57,7 @@ public sealed interface RaftCommand {
     }
 
     /**
-     * Transfers leadership and replies when the transfer has ended. Proposals are queued in the meantime; the owner
+     * Transfers leadership and replies when the transfer has ended. Proposals are queued in the meantime; the parent
      * bounds their number.
      */
     record TransferLeadership(NodeId target, ActorRef<TransferOutcome> replyTo) implements RaftCommand {}
@@ -82,12 +82,12 @@ public sealed interface RaftCommand {
     }
 
     /**
-     * Declares that the owner no longer needs the entries up to this index. Whole segments of committed entries may be
+     * Declares that the parent no longer needs the entries up to this index. Whole segments of committed entries may be
      * deleted. A snapshot replaces them for members that fall behind.
      */
     record TruncatePrefix(long index) implements RaftCommand {}
 
-    /** Reports that the owner found corruption in the log. The response is {@link RaftEvent.CorruptionDetected}. */
+    /** Reports that the parent found corruption in the log. The response is {@link RaftEvent.CorruptionDetected}. */
     record ReportCorruption(String problem) implements RaftCommand {}
 
     /** Gives up leadership, if held, because this replica's disk is unfit for a leader. */
@@ -110,7 +110,7 @@ public sealed interface RaftCommand {
      * Requests the index that must be applied before a linearizable read can be served. Works on any member. The
      * response is {@link RaftEvent.ReadIndexResult}.
      *
-     * @param readId chosen by the owner, never reused, and echoed in the response
+     * @param readId chosen by the parent, never reused, and echoed in the response
      */
     record ReadIndex(long readId) implements RaftCommand {}
 

@@ -11,7 +11,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 
 /**
- * Events from a {@link RaftActor} to its owner, the replica's state machine. They arrive in order. The first is
+ * Events from a {@link RaftActor} to its parent, the replica's state machine. They arrive in order. The first is
  * {@link Started} or {@link Failed}, and the last is {@link Failed} or {@link Quarantined}.
  */
 public sealed interface RaftEvent {

@@ -37,14 +37,14 @@ public record RaftGroup(
         Runnable onCatchUp,
         GroupRecovery recovery) {
 
-    /** The files that the owner of the group computes from the log and keeps in the log's directory. */
+    /** The files that the state machine computes from the log and keeps in the log's directory. */
     @FunctionalInterface
     public interface DerivedFiles {
         /** Deletes the files, because the log that they describe is being replaced. Blocks. */
         void deleteAll(Storage storage) throws IOException;
     }
 
-    /** Describes a group whose owner keeps no files of its own. */
+    /** Describes a group whose state machine keeps no files of its own. */
     public RaftGroup(
             MemberId id,
             Membership bootstrapMembership,

@@ -81,7 +81,7 @@ final class RaftMember {
     private final CommandBuffer buffer;
     private final RaftGroup group;
     private final RaftContext context;
-    private final ActorRef<RaftEvent> owner;
+    private final ActorRef<RaftEvent> parent;
     private final ActorRef<LogWriter.Command> writer;
     private final RaftCore core;
     private final CachedLog log;
@@ -117,7 +117,7 @@ final class RaftMember {
     /** The index for the prefix truncation that follows the current one, or 0 if there is none. */
     private long nextTruncationIndex;
 
-    /** The last membership reported to the owner. */
+    /** The last membership reported to the parent. */
     private Optional<Membership> reportedMembership = Optional.empty();
 
     private boolean quarantined;
@@ -140,7 +140,7 @@ final class RaftMember {
             CommandBuffer buffer,
             RaftGroup group,
             RaftContext context,
-            ActorRef<RaftEvent> owner,
+            ActorRef<RaftEvent> parent,
             ActorRef<LogWriter.Command> writer,
             PersistedHardState state,
             LogWriter.Opened found) {
@@ -149,7 +149,7 @@ final class RaftMember {
         this.buffer = buffer;
         this.group = group;
         this.context = context;
-        this.owner = owner;
+        this.parent = parent;
         this.writer = writer;
         SegmentedLog opened = found.log();
         this.log = new CachedLog(
@@ -199,7 +199,7 @@ final class RaftMember {
         this.sender = new LogSender(actor, group, context, core, log, snapshots, this::send);
         context.openLogs()
                 .register(group.id(), opened, problem -> self.tell(new RaftCommand.ReportCorruption(problem)));
-        owner.tell(new RaftEvent.Started(log, opened.lastPosition().index(), opened.nextOffset(), found.start()));
+        parent.tell(new RaftEvent.Started(log, opened.lastPosition().index(), opened.nextOffset(), found.start()));
         schedule(core.deadlineMillis());
     }
 
@@ -268,7 +268,7 @@ final class RaftMember {
             return onSnapshotBuilt(built);
         } else if (command instanceof RaftCommand.ReportCorruption found) {
             corrupted = true;
-            owner.tell(new RaftEvent.CorruptionDetected(found.problem()));
+            parent.tell(new RaftEvent.CorruptionDetected(found.problem()));
             return step(new Input.LogCorrupted());
         } else if (command instanceof Deadline) {
             scheduledMillis = Long.MAX_VALUE;
@@ -377,13 +377,13 @@ final class RaftMember {
     private void reportInSync() {
         followerMayJoin = false;
         if (inSyncSet != null && core.isLeaderIn(core.term())) {
-            isrTracker.check(core, nowMillis()).ifPresent(owner::tell);
+            isrTracker.check(core, nowMillis()).ifPresent(parent::tell);
             List<InSyncSet.Voter> voters = new ArrayList<>();
             core.forEachVoter((node, matchIndex) -> voters.add(new InSyncSet.Voter(
                     node.value(), matchIndex, context.peers().bootId(node.value()))));
             inSyncSet
                     .update(voters, core.commitIndex(), core.isQuiesced(), nowMillis())
-                    .ifPresent(brokers -> owner.tell(new RaftEvent.InSyncSetChanged(brokers)));
+                    .ifPresent(brokers -> parent.tell(new RaftEvent.InSyncSetChanged(brokers)));
         }
     }
 
@@ -439,12 +439,12 @@ final class RaftMember {
             if (durable.epoch() == core.logEpoch()) {
                 appender.onStored(durable.epoch());
                 log.onFlushed(durable.position().index());
-                // The owner may still read an uncommitted entry, and so may this member for a follower.
+                // The parent may still read an uncommitted entry, and so may this member for a follower.
                 if (!group.id().isMetadata()) {
                     log.evictIfUnread(Math.min(core.commitIndex(), core.replicatedIndex(nowMillis())));
                 }
                 if (log.hasCaughtUp()) {
-                    owner.tell(new RaftEvent.CaughtUp());
+                    parent.tell(new RaftEvent.CaughtUp());
                 }
             }
             return step(new Input.Durable(durable.epoch(), durable.position()));
@@ -472,11 +472,11 @@ final class RaftMember {
     /** Appends or rejects a proposal. Does not change term or vote. */
     private void propose(RaftCommand.Propose propose) {
         if (!core.mayPropose(propose.term())) {
-            owner.tell(new RaftEvent.ProposalRejected(propose.proposalId(), propose.term()));
+            parent.tell(new RaftEvent.ProposalRejected(propose.proposalId(), propose.term()));
             return;
         }
         Output out = stepCore(new Input.Propose(propose.term(), propose.type(), List.of(propose.payload())));
-        owner.tell(new RaftEvent.ProposalAppended(
+        parent.tell(new RaftEvent.ProposalAppended(
                 propose.proposalId(), out.append().get(out.append().size() - 1).index()));
         performSideEffects(out);
     }
@@ -489,7 +489,7 @@ final class RaftMember {
             // lets the next truncation delete this segment even if nothing more is appended
             writer.tell(LogWriter.Roll.INSTANCE);
         }
-        // The owner repeats its request periodically, so a truncation that is delayed for a follower happens later.
+        // The parent repeats its request periodically, so a truncation that is delayed for a follower happens later.
         long allowed = context.disk().space().leadersAcceptRecords()
                 ? snapshots.truncationLimit(index, core.replicatedIndex(nowMillis()))
                 : index;
@@ -619,7 +619,7 @@ final class RaftMember {
         while (!pendingOutputs.isEmpty()) {
             Output out = pendingOutputs.removeFirst();
             updateCachedLog(out);
-            notifyOwner(out);
+            notifyParent(out);
             out.messages().forEach(this::send);
             for (Output.Replicate request : out.replicate()) {
                 sender.send(request).ifPresent(sent -> pendingOutputs.add(stepCore(sent)));
@@ -686,7 +686,7 @@ final class RaftMember {
         Membership present = core.membership();
         if (core.isMembershipCommitted() && !reportedMembership.equals(Optional.of(present))) {
             reportedMembership = Optional.of(present);
-            owner.tell(new RaftEvent.MembershipCommitted(present));
+            parent.tell(new RaftEvent.MembershipCommitted(present));
         }
     }
 
@@ -702,9 +702,9 @@ final class RaftMember {
                             group.id(),
                             snapshot.position().index());
             log.onSnapshotInstalled(snapshot);
-            // Notify the owner before the files change. Otherwise a read that fails because of the reset would look
+            // Notify the parent before the files change. Otherwise a read that fails because of the reset would look
             // like a fault.
-            owner.tell(new RaftEvent.SnapshotInstalled(snapshot));
+            parent.tell(new RaftEvent.SnapshotInstalled(snapshot));
             writer.tell(new LogWriter.Reset(core.logEpoch(), snapshot));
         });
         if (out.truncateFrom().isEmpty() && out.append().isEmpty()) {
@@ -712,10 +712,10 @@ final class RaftMember {
         }
         out.truncateFrom().ifPresent(index -> {
             log.onTruncated(index);
-            owner.tell(new RaftEvent.Truncated(index));
+            parent.tell(new RaftEvent.Truncated(index));
         });
         log.onAppended(out.append());
-        owner.tell(new RaftEvent.Appended(out.append()));
+        parent.tell(new RaftEvent.Appended(out.append()));
     }
 
     /** Writes to the local log. This comes after sending, because the path through the followers' disks is longer. */
@@ -725,7 +725,7 @@ final class RaftMember {
         }
     }
 
-    private void notifyOwner(Output out) {
+    private void notifyParent(Output out) {
         out.roleChange().ifPresent(change -> {
             OptionalInt leader =
                     change.leader().map(NodeId::value).map(OptionalInt::of).orElse(OptionalInt.empty());
@@ -746,7 +746,7 @@ final class RaftMember {
                 context.metrics().campaigned();
             }
             firstCampaignMillis = leader.isPresent() ? Long.MIN_VALUE : firstCampaignMillis;
-            owner.tell(new RaftEvent.RoleChanged(change.role(), change.term(), leader, change.lastIndex()));
+            parent.tell(new RaftEvent.RoleChanged(change.role(), change.term(), leader, change.lastIndex()));
             inSyncSet = change.role() == Role.LEADER ? new InSyncSet(core.self().value(), change.lastIndex()) : null;
             if (change.role() == Role.LEADER) {
                 isrTracker = new IsrTracker();
@@ -758,8 +758,8 @@ final class RaftMember {
         }
         // must precede the commit event, because the leader uses it to decide whether a reassignment is complete
         reportMembership();
-        out.committed().ifPresent(index -> owner.tell(new RaftEvent.Committed(index, core.hasAllCommittedEntries())));
-        out.reads().forEach(read -> owner.tell(new RaftEvent.ReadIndexResult(read.readId(), read.outcome())));
+        out.committed().ifPresent(index -> parent.tell(new RaftEvent.Committed(index, core.hasAllCommittedEntries())));
+        out.reads().forEach(read -> parent.tell(new RaftEvent.ReadIndexResult(read.readId(), read.outcome())));
     }
 
     /**

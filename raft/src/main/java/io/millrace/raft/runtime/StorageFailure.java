@@ -12,7 +12,7 @@ import io.millrace.raft.log.storage.OutOfSpace;
  */
 public record StorageFailure(String problem) {
     /**
-     * Publishes the event if the journal caused this {@link RaftActor} failure. The owner must call this before it
+     * Publishes the event if the journal caused this {@link RaftActor} failure. The parent must call this before it
      * reports anything else.
      */
     public static void publishIfJournalFailed(Throwable failure, ActorSystem<?> system) {

@@ -3,13 +3,13 @@
  *
  * <pre>
  *             RaftCommand                  append, fsync
- *    owner ---------------&gt; RaftActor ---------------------&gt; LogWriter
+ *   parent ---------------&gt; RaftActor ---------------------&gt; LogWriter
  *          &lt;--------------- (RaftCore) &lt;-------------------- (blocking dispatcher)
  *             RaftEvent      |     |       durable up to i
  *                      journal     peers, over raft.transport
  * </pre>
  *
- * <p>The owner gives the entries their meaning: it is either a partition replica or a replica of the cluster metadata.
+ * <p>The parent gives the entries their meaning: it is either a partition replica or a replica of the cluster metadata.
  * {@code RaftGroup} describes one group, and {@code RaftContext} holds what all members on a broker share. Start
  * reading at {@code RaftCommand} and {@code RaftEvent}, then {@code RaftMember}.
  *

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A connection on which another broker sends frames to this one. Confined to the event loop, unless noted. */
 final class InboundConnection extends ChannelInboundHandlerAdapter {
-    /** Callbacks from the connection to its owner. */
+    /** The callbacks of a connection. */
     interface Listener {
         /**
          * Returns whether to accept the connection.

@@ -47,7 +47,7 @@ final class OutboundLink {
         this.connector = connector;
     }
 
-    /** Adds a connection. The owner adds the main one, before it uses the link. */
+    /** Adds a connection. The caller adds the main one, before it uses the link. */
     synchronized void connect(Handshake.Kind kind) {
         connections.add(connector.apply(this, kind));
     }

@@ -420,7 +420,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
 
     // Any event loop
 
-    private final class Inbound implements PeerListener.Owner {
+    private final class Inbound implements PeerListener.Handler {
         @Override
         public boolean admit(PeerId peer) {
             boolean admitted = !monitor.isOutdated() && addPeer(peer);
@@ -527,7 +527,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
                 brokerId,
                 loopsPerPeer > 1 ? loopsPerPeer : 0,
                 monitor,
-                (owner, kind) -> connect(peer, address, new Handshake(clusterId, self(), brokerId, kind), owner));
+                (events, kind) -> connect(peer, address, new Handshake(clusterId, self(), brokerId, kind), events));
         try {
             link.connect(Handshake.Kind.MAIN);
         } catch (ChannelException e) {

@@ -34,8 +34,8 @@ import java.util.concurrent.TimeUnit;
 final class PeerListener extends ChannelInitializer<Channel> implements InboundConnection.Listener {
     static final int DATA_CONNECTIONS_MAX = 8;
 
-    /** The owner of the peers and their routes. */
-    interface Owner {
+    /** The component that admits peers and receives their frames. */
+    interface Handler {
         /** Returns whether a broker of this cluster may connect. */
         boolean admit(PeerId peer);
 
@@ -46,7 +46,7 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
 
     private final PeerConnections.Settings settings;
     private final PeerConnections.Limits limits;
-    private final Owner owner;
+    private final Handler handler;
     private final ReceiveMemoryPool memory;
     private final PeerMonitor monitor;
     private final PeerRejections rejections;
@@ -59,14 +59,14 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
 
     PeerListener(
             PeerConnections.Settings settings,
-            Owner owner,
+            Handler handler,
             ReceiveMemoryPool memory,
             PeerMonitor monitor,
             PeerRejections rejections,
             Executor tlsHandshakes) {
         this.settings = settings;
         this.limits = settings.limits();
-        this.owner = owner;
+        this.handler = handler;
         this.memory = memory;
         this.monitor = monitor;
         this.rejections = rejections;
@@ -148,7 +148,7 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
                 return false;
             }
             link.add(connection);
-        } else if (owner.admit(handshake.from())) {
+        } else if (handler.admit(handshake.from())) {
             disconnect(brokerId); // A crashed host sends no FIN, so its old connections may still be open.
             byPeer.put(brokerId, new ArrayList<>(List.of(connection)));
         } else {
@@ -160,7 +160,7 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
 
     @Override
     public void onFrame(InboundConnection connection, FrameHeader header, ByteBuffer message) {
-        owner.onFrame(connection, header, message);
+        handler.onFrame(connection, header, message);
     }
 
     @Override

@@ -57,7 +57,7 @@ class HostileMessageTest {
             ActorTestKit.create("hostile", ManualTime.config().withFallback(RaftFixtures.CONFIG));
     private static final AtomicLong LAST_GROUP_ID = new AtomicLong();
 
-    private final TestProbe<RaftEvent> owner = KIT.createTestProbe();
+    private final TestProbe<RaftEvent> parent = KIT.createTestProbe();
     private final AtomicLong nowMillis = new AtomicLong(1_800_000_000_000L);
     private final Network network = new Network();
     private final ActorRef<RaftCommand> member;
@@ -80,7 +80,7 @@ class HostileMessageTest {
         member = KIT.spawn(RaftActor.create(
                 new RaftGroup(id, membership, true, 2, OffsetReader.recordBatches(), HashingStateMachine::new),
                 context,
-                owner.getRef()));
+                parent.getRef()));
         await(RaftEvent.Started.class);
     }
 
@@ -224,7 +224,7 @@ class HostileMessageTest {
     }
 
     private <E extends RaftEvent> E await(Class<E> type) {
-        return type.cast(owner.fishForMessage(
+        return type.cast(parent.fishForMessage(
                         RaftFixtures.TIMEOUT,
                         event -> type.isInstance(event)
                                 ? FishingOutcomes.complete()

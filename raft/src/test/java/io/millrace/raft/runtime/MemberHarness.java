@@ -83,11 +83,11 @@ public final class MemberHarness {
         this.random = random;
         this.memberActor = new MemberActor(timeline, clock);
         this.writerActor = new WriterActor(timeline, clock);
-        ActorRef<RaftEvent> owner = new CallbackRef<>(simulator::onEvent);
+        ActorRef<RaftEvent> parent = new CallbackRef<>(simulator::onEvent);
         var opened = new LogWriter.Opened(disk.log(), false, disk.startSnapshot());
         var environment = new RaftMember.Environment(
                 memberActor, simulator::runBlocking, simulator::runBlocking, random, simulator::onStep);
-        this.buffer = new CommandBuffer(memberActor.self(), owner, this::handle);
+        this.buffer = new CommandBuffer(memberActor.self(), parent, this::handle);
         this.writer = new LogWriter(
                 writerActor,
                 new OpenLocation(opened),
@@ -95,7 +95,7 @@ public final class MemberHarness {
                 new CallbackRef<>(this::onWriterEvent),
                 nanos -> {});
         this.member = new RaftMember(
-                environment, buffer, group, context, owner, writerActor.self(), PersistedHardState.of(state), opened);
+                environment, buffer, group, context, parent, writerActor.self(), PersistedHardState.of(state), opened);
         buffer.resume();
     }
 

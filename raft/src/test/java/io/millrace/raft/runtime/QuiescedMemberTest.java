@@ -59,7 +59,7 @@ class QuiescedMemberTest {
     private static long lastGroupId;
 
     private final MemberId id = new TestMemberId(++lastGroupId, SELF.value());
-    private final TestProbe<RaftEvent> owner = KIT.createTestProbe();
+    private final TestProbe<RaftEvent> parent = KIT.createTestProbe();
     private final TestProbe<Message> others = KIT.createTestProbe();
     private final AtomicLong nowMillis = new AtomicLong();
     private final AtomicInteger clockReads = new AtomicInteger();
@@ -88,8 +88,8 @@ class QuiescedMemberTest {
         member = KIT.spawn(RaftActor.create(
                 new RaftGroup(id, membership, true, 2, OffsetReader.withoutOffsets(), HashingStateMachine::new),
                 context,
-                owner.getRef()));
-        owner.fishForMessage(
+                parent.getRef()));
+        parent.fishForMessage(
                 RaftFixtures.TIMEOUT,
                 event -> event instanceof RaftEvent.Started
                         ? FishingOutcomes.complete()

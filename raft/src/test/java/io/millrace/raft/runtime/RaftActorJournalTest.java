@@ -47,7 +47,7 @@ class RaftActorJournalTest {
 
     private final MemberId id = new TestMemberId(1, SELF.value());
     private final String journalId = "raft|" + id.entityId();
-    private final TestProbe<RaftEvent> owner = KIT.createTestProbe();
+    private final TestProbe<RaftEvent> parent = KIT.createTestProbe();
     private final TestProbe<Message> peer = KIT.createTestProbe();
 
     /** The durable state after a step. The journal may already contain events of the next step. */
@@ -173,7 +173,7 @@ class RaftActorJournalTest {
     }
 
     private void awaitStart() {
-        owner.fishForMessage(
+        parent.fishForMessage(
                 RaftFixtures.TIMEOUT,
                 event -> event instanceof RaftEvent.Started
                         ? FishingOutcomes.complete()
@@ -198,7 +198,7 @@ class RaftActorJournalTest {
     private EventSourcedBehaviorTestKit<RaftCommand, PersistedHardState, PersistedHardState> member(Disk disk) {
         return EventSourcedBehaviorTestKit.create(
                 KIT.system(),
-                RaftActorTest.member(id, disk, new OpenLogs(), owner.getRef(), peer.getRef()),
+                RaftActorTest.member(id, disk, new OpenLogs(), parent.getRef(), peer.getRef()),
                 EventSourcedBehaviorTestKit.enabledSerializationSettings().withVerifyCommands(false));
     }
 

@@ -56,7 +56,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests a single member. The test acts as its owner and as the other two members. The clock is frozen, so only messages
+ * Tests a single member. The test acts as its parent and as the other two members. The clock is frozen, so only messages
  * drive the member.
  */
 class RaftActorTest {
@@ -75,7 +75,7 @@ class RaftActorTest {
     private final MemberId id = new TestMemberId(++lastGroupId, SELF.value());
     private final String journalId = "raft|" + id.entityId();
     private final OpenLogs openLogs = new OpenLogs();
-    private final TestProbe<RaftEvent> owner = KIT.createTestProbe();
+    private final TestProbe<RaftEvent> parent = KIT.createTestProbe();
     private final ElectionLimiter electionLimiter = new ElectionLimiter(1);
     private final TestProbe<Message> peer = KIT.createTestProbe();
     private ActorRef<RaftCommand> member;
@@ -102,13 +102,13 @@ class RaftActorTest {
 
     private ActorRef<RaftCommand> start(Set<NodeId> bootstrapMembers, int others) {
         return KIT.spawn(
-                member(id, disk, openLogs, electionLimiter, bootstrapMembers, others, owner.getRef(), peer.getRef()));
+                member(id, disk, openLogs, electionLimiter, bootstrapMembers, others, parent.getRef(), peer.getRef()));
     }
 
     /** Returns a bootstrap member of a group with the second and third nodes. */
     static Behavior<RaftCommand> member(
-            MemberId id, Disk disk, OpenLogs openLogs, ActorRef<RaftEvent> owner, ActorRef<Message> peers) {
-        return member(id, disk, openLogs, new ElectionLimiter(), Set.of(SELF, SECOND, THIRD), 2, owner, peers);
+            MemberId id, Disk disk, OpenLogs openLogs, ActorRef<RaftEvent> parent, ActorRef<Message> peers) {
+        return member(id, disk, openLogs, new ElectionLimiter(), Set.of(SELF, SECOND, THIRD), 2, parent, peers);
     }
 
     private static Behavior<RaftCommand> member(
@@ -118,7 +118,7 @@ class RaftActorTest {
             ElectionLimiter electionLimiter,
             Set<NodeId> bootstrapMembers,
             int others,
-            ActorRef<RaftEvent> owner,
+            ActorRef<RaftEvent> parent,
             ActorRef<Message> peers) {
         RaftContext context = new TestRaftContext(
                 disk,
@@ -136,7 +136,7 @@ class RaftActorTest {
         return RaftActor.create(
                 new RaftGroup(id, membership, true, others, OffsetReader.withoutOffsets(), HashingStateMachine::new),
                 context,
-                owner);
+                parent);
     }
 
     private void restart() {
@@ -150,7 +150,7 @@ class RaftActorTest {
     }
 
     private <E extends RaftEvent> E await(Class<E> type) {
-        List<RaftEvent> seen = owner.fishForMessage(
+        List<RaftEvent> seen = parent.fishForMessage(
                 RaftFixtures.TIMEOUT,
                 event -> type.isInstance(event) ? FishingOutcomes.complete() : FishingOutcomes.continueAndIgnore());
         return type.cast(seen.get(0));
@@ -215,7 +215,7 @@ class RaftActorTest {
 
         member = start(Set.of(SELF), 0);
         assertThat(await(RaftEvent.Failed.class).problem()).contains("millrace cluster recover");
-        owner.expectTerminated(member, RaftFixtures.TIMEOUT);
+        parent.expectTerminated(member, RaftFixtures.TIMEOUT);
 
         LossMark.tolerate(storage); // This must not let a member with peers vote.
         member = start();
@@ -272,7 +272,7 @@ class RaftActorTest {
 
         member = start(Set.of(SELF), 0);
         assertThat(await(RaftEvent.Failed.class).problem()).contains("no other replica");
-        owner.expectTerminated(member, RaftFixtures.TIMEOUT);
+        parent.expectTerminated(member, RaftFixtures.TIMEOUT);
 
         member = start(Set.of(SELF), 2);
         awaitStart();
@@ -335,7 +335,7 @@ class RaftActorTest {
         awaitStart();
         JOURNAL.failNextPersisted(journalId);
         requestVote(SECOND, 5);
-        owner.expectTerminated(member, RaftFixtures.TIMEOUT);
+        parent.expectTerminated(member, RaftFixtures.TIMEOUT);
         peer.expectNoMessage(Duration.ZERO);
 
         restart();
@@ -348,7 +348,7 @@ class RaftActorTest {
         awaitStart();
         JOURNAL.failNextPersisted(journalId);
         deliver(new Message.AppendRequest(SECOND, SELF, 3, LogPosition.ZERO, List.of(), 0));
-        owner.expectTerminated(member, RaftFixtures.TIMEOUT);
+        parent.expectTerminated(member, RaftFixtures.TIMEOUT);
         peer.expectNoMessage(Duration.ZERO);
     }
 
@@ -363,7 +363,7 @@ class RaftActorTest {
         member = start();
         RaftEvent.Failed failed = await(RaftEvent.Failed.class);
         assertThat(failed.problem()).contains("cannot read term and vote");
-        owner.expectTerminated(member, RaftFixtures.TIMEOUT);
+        parent.expectTerminated(member, RaftFixtures.TIMEOUT);
     }
 
     @Test
@@ -376,7 +376,7 @@ class RaftActorTest {
         member = start();
         RaftEvent.Failed failed = await(RaftEvent.Failed.class);
         assertThat(failed.problem()).contains("cannot open the log");
-        owner.expectTerminated(member, RaftFixtures.TIMEOUT);
+        parent.expectTerminated(member, RaftFixtures.TIMEOUT);
     }
 
     private void deleteLog() throws IOException {
@@ -446,7 +446,7 @@ class RaftActorTest {
 
         member = start(Set.of(SELF, SECOND, THIRD), 1);
         await(RaftEvent.Failed.class);
-        owner.expectTerminated(member, RaftFixtures.TIMEOUT);
+        parent.expectTerminated(member, RaftFixtures.TIMEOUT);
         assertThat(directory.resolve(id.group() + Disk.QUARANTINE_SUFFIX)).doesNotExist();
 
         member = start(Set.of(SELF), 2);
@@ -507,7 +507,7 @@ class RaftActorTest {
         deliver(new Message.VoteRequest(THIRD, SELF, 2, new LogPosition(1, 1), true));
         replies.expectMessage(new TransferOutcome.Transferred());
         assertThat(await(RaftEvent.ProposalRejected.class).proposalId()).isEqualTo(77);
-        // The role change must come second. Otherwise the owner would report the proposal's outcome as unknown.
+        // The role change must come second. Otherwise the parent would report the proposal's outcome as unknown.
         assertThat(await(RaftEvent.RoleChanged.class).role()).isEqualTo(Role.FOLLOWER);
     }
 

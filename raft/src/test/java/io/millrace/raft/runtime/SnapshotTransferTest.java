@@ -53,7 +53,7 @@ class SnapshotTransferTest {
     private static final RaftSettings SMALL_CHUNKS = new RaftSettings(20, 100, 200, 5, 300, 8 << 20, 64);
 
     private final Map<Integer, ActorRef<RaftCommand>> members = new ConcurrentHashMap<>();
-    private final Map<Integer, TestProbe<RaftEvent>> owners = new ConcurrentHashMap<>();
+    private final Map<Integer, TestProbe<RaftEvent>> parents = new ConcurrentHashMap<>();
 
     private final Path directory;
 
@@ -103,7 +103,7 @@ class SnapshotTransferTest {
         kill(lost);
         start(lost);
 
-        RaftEvent.Started again = (RaftEvent.Started) ownerOf(lost).receiveMessage(RaftFixtures.TIMEOUT);
+        RaftEvent.Started again = (RaftEvent.Started) parentOf(lost).receiveMessage(RaftFixtures.TIMEOUT);
         assertThat(again.start()).contains(installed);
     }
 
@@ -113,8 +113,8 @@ class SnapshotTransferTest {
     }
 
     private void start(int member) {
-        TestProbe<RaftEvent> owner = KIT.createTestProbe();
-        owners.put(member, owner);
+        TestProbe<RaftEvent> parent = KIT.createTestProbe();
+        parents.put(member, parent);
         RaftContext context = new TestRaftContext(
                 Disk.in(directoryOf(member), () -> DiskSpace.NORMAL),
                 new OpenLogs(),
@@ -132,15 +132,15 @@ class SnapshotTransferTest {
                 KIT.spawn(RaftActor.create(
                         new RaftGroup(idOf(member), VOTERS, true, 2, OffsetReader.withoutOffsets(), Counter::new),
                         context,
-                        owner.getRef())));
+                        parent.getRef())));
     }
 
     private ActorRef<RaftCommand> member(int member) {
         return Objects.requireNonNull(members.get(member));
     }
 
-    private TestProbe<RaftEvent> ownerOf(int member) {
-        return Objects.requireNonNull(owners.get(member));
+    private TestProbe<RaftEvent> parentOf(int member) {
+        return Objects.requireNonNull(parents.get(member));
     }
 
     private static MemberId idOf(int member) {
@@ -189,7 +189,7 @@ class SnapshotTransferTest {
 
     private Snapshot awaitSnapshot(int member) {
         Snapshot[] found = new Snapshot[1];
-        ownerOf(member).fishForMessage(RaftFixtures.TIMEOUT, event -> {
+        parentOf(member).fishForMessage(RaftFixtures.TIMEOUT, event -> {
             if (event instanceof RaftEvent.SnapshotInstalled installed) {
                 found[0] = installed.snapshot();
                 return FishingOutcomes.complete();

@@ -44,7 +44,7 @@ public final class StartingMember {
     private final RaftContext context;
     private final Journal journal;
     private final Random random;
-    private final Consumer<RaftEvent> owner;
+    private final Consumer<RaftEvent> parent;
     private final SimulatedActor<RaftCommand> memberActor;
     private final SimulatedActor<LogWriter.Command> writerActor;
     private final CommandBuffer buffer;
@@ -54,23 +54,23 @@ public final class StartingMember {
     private @Nullable RaftMember member;
     private boolean stopped;
 
-    /** @param owner receives events after this constructor has returned. It must not stop the member in that call. */
+    /** @param parent receives events after this constructor has returned. It must not stop the member in that call. */
     public StartingMember(
             Timeline timeline,
             RaftGroup group,
             RaftContext context,
             Journal journal,
             Random random,
-            Consumer<RaftEvent> owner) {
+            Consumer<RaftEvent> parent) {
         this.timeline = timeline;
         this.group = group;
         this.context = context;
         this.journal = journal;
         this.random = random;
-        this.owner = owner;
+        this.parent = parent;
         this.memberActor = new MemberActor();
         this.writerActor = new WriterActor();
-        this.buffer = new CommandBuffer(memberActor.self(), new CallbackRef<>(owner), this::handle);
+        this.buffer = new CommandBuffer(memberActor.self(), new CallbackRef<>(parent), this::handle);
         this.location = new DiskLogLocation(group, context, random::nextLong);
         this.writer = new LogWriter(
                 writerActor,
@@ -124,7 +124,7 @@ public final class StartingMember {
     private @Nullable RaftCommand handle(RaftCommand command) {
         LogWriter.Event event = command instanceof RaftActor.FromLog fromLog ? fromLog.event() : null;
         if (event instanceof LogWriter.Failed failed) {
-            owner.accept(new RaftEvent.Failed(failed.problem(), failed.ioError()));
+            parent.accept(new RaftEvent.Failed(failed.problem(), failed.ioError()));
         } else if (member == null && event != null) {
             onLogFound(event);
         } else if (member != null && !member.isQuarantined()) {
@@ -152,7 +152,7 @@ public final class StartingMember {
         } else if (start instanceof Start.RecoverFromLog recover) {
             recoverFromLog(recover.replacement());
         } else {
-            owner.accept(new RaftEvent.Failed(((Start.Refuse) start).problem()));
+            parent.accept(new RaftEvent.Failed(((Start.Refuse) start).problem()));
         }
     }
 
@@ -162,7 +162,7 @@ public final class StartingMember {
                     SnapshotBuilder.latestConfiguration(log(), Configuration.bootstrap(group.bootstrapMembership()));
             persistAndStart(DataLossDetector.recoverFromLog(group, replacement, last));
         } catch (IOException e) {
-            owner.accept(new RaftEvent.Failed("cannot read its log: " + e));
+            parent.accept(new RaftEvent.Failed("cannot read its log: " + e));
         }
     }
 
@@ -185,7 +185,7 @@ public final class StartingMember {
                 buffer,
                 group,
                 context,
-                new CallbackRef<>(owner),
+                new CallbackRef<>(parent),
                 writerActor.self(),
                 PersistedHardState.of(journal.state()),
                 opened);
@@ -223,7 +223,7 @@ public final class StartingMember {
         void receive(LogWriter.Command command) {
             writer.on(command);
             if (command == LogWriter.Quarantine.INSTANCE) {
-                owner.accept(new RaftEvent.Quarantined());
+                parent.accept(new RaftEvent.Quarantined());
             }
         }
     }

@@ -13,7 +13,7 @@ import java.util.TreeSet;
 /**
  * The simulated failure detector of one run of a member. Like {@code PeerMonitor}, it reports every change of every
  * other node, and it reports a restart as unreachable and then reachable. Reports are late by up to three seconds, and
- * some are false while faults are injected. A member with a {@link MemberOwner} uses the detector of its broker.
+ * some are false while faults are injected. A member with a {@link MemberSupervisor} uses the detector of its broker.
  */
 final class FailureDetector {
     private static final long CHECK_INTERVAL_MICROS_MAX = 1_500_000;
@@ -35,7 +35,7 @@ final class FailureDetector {
 
     /** Starts the checks. The initial state is not reported, so the member must query {@link #isReachable}. */
     void start() {
-        if (replica.member.owner != null) {
+        if (replica.member.supervisor != null) {
             return;
         }
         world.members.values().stream()
@@ -45,14 +45,14 @@ final class FailureDetector {
     }
 
     boolean isReachable(NodeId node) {
-        MemberOwner owner = replica.member.owner;
+        MemberSupervisor supervisor = replica.member.supervisor;
         return node.equals(replica.id())
-                || (owner == null ? reachable.containsKey(node) : owner.isReachable(node.value()));
+                || (supervisor == null ? reachable.containsKey(node) : supervisor.isReachable(node.value()));
     }
 
     /** Usually notices at once that a process has opened or closed its connections. A power failure closes none. */
     void onConnectionsChanged(SimulatedMember other) {
-        if (replica.member.owner == null && !world.network.isCut(other.id, replica.id()) && random.nextInt(10) > 0) {
+        if (replica.member.supervisor == null && !world.network.isCut(other.id, replica.id()) && random.nextInt(10) > 0) {
             world.timeline.after(1 + random.nextLong(CONNECTION_DELAY_MICROS_MAX), () -> {
                 suspected.add(other.id);
                 check(other);

@@ -61,7 +61,7 @@ final class RunningReplica implements MemberHarness.Simulator {
     private final MemberHarness raft;
     private final SimulatedPartition partition;
     private final Optional<SimulatedCleaner> cleaner;
-    /** The log that the member has reported to its owner, from index 1. Includes entries that a snapshot replaced. */
+    /** The log that the member has reported to its parent, from index 1. Includes entries that a snapshot replaced. */
     private final ArrayList<Entry> view;
 
     private final ArrayDeque<Message> unread = new ArrayDeque<>();
@@ -118,7 +118,7 @@ final class RunningReplica implements MemberHarness.Simulator {
         int cacheBytesMax = world.scenario.cacheBytesMax();
         Peers peers = new Peers();
         return new TestRaftContext(
-                owner().map(MemberOwner::disk).orElseGet(TestDisk::new), // The member only asks for the free space.
+                supervisor().map(MemberSupervisor::disk).orElseGet(TestDisk::new), // The member only asks for the free space.
                 new OpenLogs(Optional.empty(), Optional.empty(), member -> LogOwner.NONE, new ReadAheadCache(2)),
                 world.scenario.settings(),
                 world.scenario.log(),
@@ -431,8 +431,8 @@ final class RunningReplica implements MemberHarness.Simulator {
         return member.id;
     }
 
-    Optional<MemberOwner> owner() {
-        return Optional.ofNullable(member.owner);
+    Optional<MemberSupervisor> supervisor() {
+        return Optional.ofNullable(member.supervisor);
     }
 
     boolean isRunning() {

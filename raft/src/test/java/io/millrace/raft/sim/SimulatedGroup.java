@@ -78,8 +78,8 @@ public final class SimulatedGroup {
     }
 
     /** Returns the broker's member, for a process that opens and closes it instead of calling {@link #run}. */
-    public OwnedMember ownedBy(int broker) {
-        return new OwnedMember(world, broker(broker), member(broker));
+    public SupervisedMember ownedBy(int broker) {
+        return new SupervisedMember(world, broker(broker), member(broker));
     }
 
     public boolean isRunBy(int broker) {

@@ -41,8 +41,8 @@ final class SimulatedMember {
     private final SplittableRandom random;
     private @Nullable RunningReplica replica;
     private int startCount;
-    /** The owner of the latest run. Null unless this is an {@link OwnedMember}. */
-    @Nullable MemberOwner owner;
+    /** The supervisor of the latest run. Null unless this is a {@link SupervisedMember}. */
+    @Nullable MemberSupervisor supervisor;
     /** Receives the messages that find no running replica. */
     Consumer<Message> undeliverable = message -> {};
 
@@ -336,7 +336,7 @@ final class SimulatedMember {
 
     /** Restarts the machine, the process or only this member. In the last case, the redo log keeps running. */
     private void restartAfterDiskFailure() {
-        if (machine.disk.isHalted() || owner != null || random.nextBoolean()) {
+        if (machine.disk.isHalted() || supervisor != null || random.nextBoolean()) {
             machine.crashProcess(true);
         } else if (random.nextBoolean()) {
             machine.crashProcess(false);

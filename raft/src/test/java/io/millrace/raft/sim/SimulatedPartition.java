@@ -239,7 +239,7 @@ final class SimulatedPartition {
     }
 
     private void onAppended(List<Entry> entries) {
-        replica.owner().ifPresent(MemberOwner::onAppended);
+        replica.supervisor().ifPresent(MemberSupervisor::onAppended);
         for (Entry entry : entries) {
             long before = offsets.logEndOffset();
             offsets.onAppended(
@@ -288,7 +288,7 @@ final class SimulatedPartition {
             serving = true;
             nextOffset = world.behavior.firstOffset(offsets.logEndOffset(), offsets.highWatermark());
             world.checks.serves(replica.id(), term, offsets.highWatermark());
-            replica.owner().ifPresent(MemberOwner::onServing);
+            replica.supervisor().ifPresent(MemberSupervisor::onServing);
         }
     }
 
@@ -301,7 +301,7 @@ final class SimulatedPartition {
             inflight.removeIf(proposal -> proposal.index > 0); // their outcome is unknown
         }
         waiting.clear();
-        replica.owner().ifPresent(owner -> owner.onRoleChanged(term, change.leader()));
+        replica.supervisor().ifPresent(supervisor -> supervisor.onRoleChanged(term, change.leader()));
         if (role == Role.LEADER && !world.behavior.servesOnlyAfterOwnEntry()) {
             serve();
         }
@@ -354,7 +354,7 @@ final class SimulatedPartition {
     private void acknowledge(Proposal proposal) {
         world.history.acknowledged(proposal.baseOffset, proposal.request.firstValue(), proposal.request.records());
         world.checks.acknowledgedUpTo(proposal.baseOffset + proposal.request.records(), proposal.term);
-        replica.owner().ifPresent(owner -> owner.onAcknowledged(proposal.request.firstValue()));
+        replica.supervisor().ifPresent(supervisor -> supervisor.onAcknowledged(proposal.request.firstValue()));
     }
 
     /** Fetches from a random existing offset, if this member is serving. */

@@ -1,6 +1,6 @@
 package io.millrace.node.lifecycle;
 
-import io.millrace.partition.hosting.ReplicaOwner;
+import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReplicaSummary;
@@ -20,7 +20,7 @@ sealed interface LifecycleEffect {
     record StateChanged(ReplicaId id, LifecycleState state) implements LifecycleEffect {}
 
     /** Begins a run of the replica. */
-    record Start(ReplicaId id, ReplicaOwner.FirstCampaign campaign) implements LifecycleEffect {}
+    record Start(ReplicaId id, ReplicaSupervisor.FirstCampaign campaign) implements LifecycleEffect {}
 
     /** Sends a message to the running replica. */
     record Forward(ReplicaId id, ReplicaMessage message) implements LifecycleEffect {}

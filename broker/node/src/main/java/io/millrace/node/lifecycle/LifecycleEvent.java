@@ -68,7 +68,7 @@ sealed interface LifecycleEvent {
 
     record FilesDeleted(ReplicaId id) implements ForReplica {}
 
-    // One run of a replica. It begins with Started and ends with Stopped. See ReplicaOwner for those in between.
+    // One run of a replica. It begins with Started and ends with Stopped. See ReplicaSupervisor for those in between.
 
     record Started(ReplicaId id) implements ForReplica {}
 

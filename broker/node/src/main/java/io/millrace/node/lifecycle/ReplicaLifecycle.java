@@ -16,7 +16,7 @@ import io.millrace.node.lifecycle.LifecycleState.Suspended;
 import io.millrace.node.lifecycle.LifecycleState.Waking;
 import io.millrace.node.lifecycle.LifecycleState.WithActor;
 import io.millrace.partition.hosting.ReplicaFailure;
-import io.millrace.partition.hosting.ReplicaOwner;
+import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionRecovery;
@@ -628,15 +628,15 @@ final class ReplicaLifecycle {
         return lastUseMillis() + (follows ? Math.min(idleMillis, Slots.TURN_MILLIS) : idleMillis);
     }
 
-    private ReplicaOwner.FirstCampaign firstCampaign() {
+    private ReplicaSupervisor.FirstCampaign firstCampaign() {
         if (gate.isAdvertised()) {
-            return ReplicaOwner.FirstCampaign.AT_ONCE;
+            return ReplicaSupervisor.FirstCampaign.AT_ONCE;
         } else if (state.summary().isPresent() && context.probes.leaderOf(id).isPresent()) {
-            return ReplicaOwner.FirstCampaign.POSTPONED; // Clients have sent their requests to that leader.
+            return ReplicaSupervisor.FirstCampaign.POSTPONED; // Clients have sent their requests to that leader.
         }
         boolean isFirst =
                 state.summary().map(log -> log.raft().leader() == id.brokerId()).orElse(assignment.isPreferredLeader());
-        return isFirst ? ReplicaOwner.FirstCampaign.AT_ONCE : ReplicaOwner.FirstCampaign.AFTER_ELECTION_TIMEOUT;
+        return isFirst ? ReplicaSupervisor.FirstCampaign.AT_ONCE : ReplicaSupervisor.FirstCampaign.AFTER_ELECTION_TIMEOUT;
     }
 
     /** During a reassignment, only the group itself knows its voters. */

@@ -15,7 +15,7 @@ import io.millrace.node.routing.LeaderDirectory;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.partition.hosting.ReplicaContext;
-import io.millrace.partition.hosting.ReplicaOwner;
+import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.hosting.ReplicaSharding;
 import io.millrace.partition.hosting.Scrubber;
 import io.millrace.partition.replica.ReplicaSpec;
@@ -70,7 +70,7 @@ public final class ReplicaRegistry {
 
         boolean isBootstrapMember(ReplicaId id, TopicMetadata topic);
 
-        Behavior<ReplicaMessage> behavior(ReplicaId id, TopicMetadata topic, ReplicaOwner owner);
+        Behavior<ReplicaMessage> behavior(ReplicaId id, TopicMetadata topic, ReplicaSupervisor supervisor);
     }
 
     /**

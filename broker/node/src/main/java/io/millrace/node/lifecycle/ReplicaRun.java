@@ -4,7 +4,7 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.Behaviors;
 import io.millrace.partition.hosting.ReplicaFailure;
-import io.millrace.partition.hosting.ReplicaOwner;
+import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.ReplicaSummary;
@@ -16,7 +16,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** One run of a replica. It passes the replica's reports to the {@link ReplicaManager} as events. Thread-safe. */
-final class ReplicaRun implements ReplicaOwner {
+final class ReplicaRun implements ReplicaSupervisor {
     final ReplicaAddress address;
     private final FirstCampaign campaign;
     private final ActorRef<ReplicaManager.Command> manager;

@@ -24,7 +24,7 @@ import io.millrace.node.routing.RequestRouter;
 import io.millrace.node.storage.ClusterIdentity;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.partition.hosting.ReplicaContext;
-import io.millrace.partition.hosting.ReplicaOwner;
+import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.replica.PartitionActor;
 import io.millrace.partition.replica.ReplicaSpec;
@@ -242,7 +242,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
     }
 
     @Override
-    public Behavior<ReplicaMessage> behavior(ReplicaId id, TopicMetadata topic, ReplicaOwner owner) {
+    public Behavior<ReplicaMessage> behavior(ReplicaId id, TopicMetadata topic, ReplicaSupervisor supervisor) {
         return PartitionActor.create(
                 () -> spec(id, latest(topic)),
                 () -> live.get().partition(),
@@ -250,7 +250,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                         ? () -> ClusterRole.INITIAL
                         : () -> view.current().role(),
                 contextOf(topic, context),
-                owner);
+                supervisor);
     }
 
     /**
@@ -370,7 +370,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                 () -> peers.routes().keySet(),
                 view,
                 this,
-                owner -> RaftActor.create(metadataGroup(id, identity), smallSegments, owner),
+                parent -> RaftActor.create(metadataGroup(id, identity), smallSegments, parent),
                 METADATA_PROPOSALS_MAX,
                 logBytesMax);
     }

@@ -1,12 +1,12 @@
 package io.millrace.node.lifecycle;
 
 import io.millrace.common.memory.MemoryPool;
-import io.millrace.partition.hosting.ReplicaOwner;
+import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.ReplicaSummary;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.raft.runtime.CallbackRef;
-import io.millrace.raft.sim.OwnedMember;
+import io.millrace.raft.sim.SupervisedMember;
 import io.millrace.raft.sim.SimulatedBrokers;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -121,7 +121,7 @@ final class SimulatedNode implements SimulatedBrokers.BrokerProcess, LifecycleCo
 
     /** Subscribes to a new replica's Raft messages, and returns its summary like {@link StoredSummaries}. */
     private Optional<ReplicaSummary> attach(SimulatedTopic topic) {
-        OwnedMember member = topic.group.ownedBy(broker);
+        SupervisedMember member = topic.group.ownedBy(broker);
         member.onUndeliverable(message -> tell(new LifecycleEvent.RaftMessageArrived(topic.idOn(broker), message)));
         return member.isNew() && topic.isLazy && topic.kind == Assignment.Kind.ORDINARY
                 ? Optional.of(ReplicaSummary.ofNewGroup(topic.brokers))
@@ -257,7 +257,7 @@ final class SimulatedNode implements SimulatedBrokers.BrokerProcess, LifecycleCo
             address.setDirectPath(null);
         }
         if (state instanceof LifecycleState.Passive passive) {
-            OwnedMember member = topic.group.ownedBy(broker);
+            SupervisedMember member = topic.group.ownedBy(broker);
             cluster.check(!member.isOpen(), topic, "a passive replica runs");
             member.checkSummary(passive.stored().raft().last(), passive.stored().endOffset());
         }
@@ -271,7 +271,7 @@ final class SimulatedNode implements SimulatedBrokers.BrokerProcess, LifecycleCo
         }
     }
 
-    private void start(SimulatedTopic topic, ReplicaOwner.FirstCampaign campaign) {
+    private void start(SimulatedTopic topic, ReplicaSupervisor.FirstCampaign campaign) {
         SimulatedRun run = new SimulatedRun(this, topic);
         cluster.check(runs.put(topic, run) == null, topic, "a replica has two runs");
         cluster.check(conditions.mayStart(), topic, "a replica starts before its shard");

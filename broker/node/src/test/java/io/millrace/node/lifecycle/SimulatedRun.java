@@ -2,7 +2,7 @@ package io.millrace.node.lifecycle;
 
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.hosting.ReplicaFailure;
-import io.millrace.partition.hosting.ReplicaOwner;
+import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
@@ -15,8 +15,8 @@ import io.millrace.raft.model.IdleState;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.runtime.CallbackRef;
 import io.millrace.raft.runtime.RaftCommand;
-import io.millrace.raft.sim.MemberOwner;
-import io.millrace.raft.sim.OwnedMember;
+import io.millrace.raft.sim.MemberSupervisor;
+import io.millrace.raft.sim.SupervisedMember;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -26,7 +26,7 @@ import java.util.OptionalInt;
 import java.util.function.Function;
 
 /** The model of a {@code PartitionActor}: one run of a replica, on top of a production Raft member. */
-final class SimulatedRun implements MemberOwner {
+final class SimulatedRun implements MemberSupervisor {
     /** The end offset in the response to a read that the Raft simulator checks itself. */
     static final long CHECKED_ELSEWHERE = -1;
 
@@ -48,7 +48,7 @@ final class SimulatedRun implements MemberOwner {
     private final LifecycleCluster cluster;
     private final SimulatedTopic topic;
     private final ReplicaId id;
-    private final OwnedMember member;
+    private final SupervisedMember member;
     private final SimulatedMailbox mailbox;
     private final List<RaftCommand> deferred = new ArrayList<>();
     private final Map<Long, PartitionCommand.Produce> writes = new LinkedHashMap<>();
@@ -71,7 +71,7 @@ final class SimulatedRun implements MemberOwner {
         this.mailbox = new SimulatedMailbox(node);
     }
 
-    void start(ReplicaOwner.FirstCampaign campaign) {
+    void start(ReplicaSupervisor.FirstCampaign campaign) {
         mailbox.addAfter(cluster.delayMicros(3_000), () -> {
             phase = Phase.OPENING;
             node.tell(new LifecycleEvent.Started(id));
@@ -79,16 +79,16 @@ final class SimulatedRun implements MemberOwner {
         });
     }
 
-    private void open(ReplicaOwner.FirstCampaign campaign) {
+    private void open(ReplicaSupervisor.FirstCampaign campaign) {
         if (phase != Phase.OPENING) {
             return;
         }
         phase = Phase.OPEN;
         member.open(this);
         deferred.forEach(member::tell);
-        if (campaign == ReplicaOwner.FirstCampaign.POSTPONED) {
+        if (campaign == ReplicaSupervisor.FirstCampaign.POSTPONED) {
             member.tell(new RaftCommand.PostponeCampaign(POSTPONEMENT_MILLIS));
-        } else if (campaign == ReplicaOwner.FirstCampaign.AT_ONCE) {
+        } else if (campaign == ReplicaSupervisor.FirstCampaign.AT_ONCE) {
             member.tell(RaftCommand.Campaign.INSTANCE);
         }
     }

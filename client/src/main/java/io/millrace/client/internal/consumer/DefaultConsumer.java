@@ -549,7 +549,7 @@ public final class DefaultConsumer implements Consumer {
                 clientSettings.retryPolicy(),
                 timers,
                 random,
-                new PartitionFetcher.Owner() {
+                new PartitionFetcher.Context() {
                     @Override
                     public void onChange() {
                         signal.raise();

@@ -42,8 +42,8 @@ import org.slf4j.LoggerFactory;
 final class PartitionFetcher {
     private static final Logger LOG = LoggerFactory.getLogger(PartitionFetcher.class);
 
-    /** The consumer that owns the fetcher. */
-    interface Owner {
+    /** The fetcher's view of its consumer. */
+    interface Context {
         /** Signals that records or an error are available. Called without a lock. */
         void onChange();
 
@@ -72,7 +72,7 @@ final class PartitionFetcher {
     private final RetryPolicy retryPolicy;
     private final Timers timers;
     private final RandomGenerator random;
-    private final Owner owner;
+    private final Context context;
 
     private final ArrayDeque<FetchedBatches> buffered = new ArrayDeque<>();
     private long bufferedBytes;
@@ -111,7 +111,7 @@ final class PartitionFetcher {
             RetryPolicy retryPolicy,
             Timers timers,
             RandomGenerator random,
-            Owner owner) {
+            Context context) {
         this.partition = reader.partition();
         this.start = start;
         this.settings = settings;
@@ -119,7 +119,7 @@ final class PartitionFetcher {
         this.retryPolicy = retryPolicy;
         this.timers = timers;
         this.random = random;
-        this.owner = owner;
+        this.context = context;
     }
 
     TopicPartition partition() {
@@ -154,7 +154,7 @@ final class PartitionFetcher {
             paused = false;
         }
         maybeFetch();
-        owner.onChange();
+        context.onChange();
     }
 
     synchronized boolean isPaused() {
@@ -299,7 +299,7 @@ final class PartitionFetcher {
             fetchOffset = at.offset();
         } else if (from instanceof StartPosition.None) {
             failure = noPosition();
-            return owner::onChange;
+            return context::onChange;
         } else if (from != null) {
             busy = true;
             return () -> listOffsets(requestGeneration, from);
@@ -367,10 +367,10 @@ final class PartitionFetcher {
             available = range;
         }
         if (offset < previousPosition) {
-            owner.onLogTruncated(previousPosition);
+            context.onLogTruncated(previousPosition);
         }
         maybeFetch();
-        owner.onChange();
+        context.onChange();
     }
 
     private void fetch(long requestGeneration, long offset, int bytesMax) {
@@ -411,7 +411,7 @@ final class PartitionFetcher {
         // Claim the next fetch before waking the polling thread, and send it afterwards. That thread then gets its
         // records first and does not have to send the fetch itself.
         Runnable request = nextRequest();
-        owner.onChange();
+        context.onChange();
         if (request != null) {
             request.run();
         }
@@ -444,7 +444,7 @@ final class PartitionFetcher {
                 backoff = Duration.ZERO;
             } else if (shouldReset // return the buffered records first
                     || RetryRules.isOutage(error)
-                    || (owner.isAssignedByGroup() && RetryRules.mayBeStaleMetadata(error))) {
+                    || (context.isAssignedByGroup() && RetryRules.mayBeStaleMetadata(error))) {
                 consecutiveFailures++;
                 backoff = Collections.max(List.of(
                         retryPolicy.backoff(consecutiveFailures, random),
@@ -457,10 +457,10 @@ final class PartitionFetcher {
         }
         if (backoff.isZero()) {
             maybeFetch();
-            owner.onChange();
+            context.onChange();
         } else {
             if (error.errorCode() != ErrorCode.OFFSET_OUT_OF_RANGE) {
-                owner.onRetry(error);
+                context.onRetry(error);
             }
             timers.schedule(backoff, () -> onBackoffElapsed(requestGeneration));
         }
@@ -480,7 +480,7 @@ final class PartitionFetcher {
 
     /** Returns this partition's share of the consumer's prefetch buffer. */
     private int prefetchLimitBytes() {
-        int shareBytes = settings.bufferBytesMax() / Math.max(1, owner.partitions());
+        int shareBytes = settings.bufferBytesMax() / Math.max(1, context.partitions());
         return Math.max(1, Math.min(settings.prefetchBytesMax(), shareBytes));
     }
 }

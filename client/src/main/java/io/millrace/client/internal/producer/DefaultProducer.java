@@ -63,7 +63,7 @@ public final class DefaultProducer implements Producer {
     private final InterceptorChain interceptors;
     private final ThrottledLog failures;
     private final ConcurrentMap<String, TopicAccumulator> topics = new ConcurrentHashMap<>();
-    private final AccumulatorOwner accumulatorOwner = new AccumulatorOwner();
+    private final AccumulatorContext accumulatorContext = new AccumulatorContext();
     private final ProducerIdManager producerIds;
     private final @Nullable Transaction transaction;
     private final Consumer<DefaultProducer> onClose;
@@ -133,7 +133,7 @@ public final class DefaultProducer implements Producer {
 
     /** Fails a record that was not accepted. Earlier records are still written. */
     private void reject(SendCallback completion, MillraceException failure) {
-        accumulatorOwner.recordsRejected.increment();
+        accumulatorContext.recordsRejected.increment();
         logFailure(1, failure);
         if (settings.stopOnFailure()) {
             closed = true;
@@ -285,7 +285,7 @@ public final class DefaultProducer implements Producer {
 
     @Override
     public ProducerStats stats() {
-        return accumulatorOwner.stats();
+        return accumulatorContext.stats();
     }
 
     /**
@@ -394,7 +394,7 @@ public final class DefaultProducer implements Producer {
                         clientSettings.attemptTimeout(),
                         caller,
                         timers,
-                        accumulatorOwner),
+                        accumulatorContext),
                 random.nextInt(),
                 settings.batchBytesMax());
     }
@@ -490,8 +490,8 @@ public final class DefaultProducer implements Producer {
         }
     }
 
-    /** The accumulators' owner. It counts their results and releases their buffer space. */
-    private final class AccumulatorOwner implements PartitionAccumulator.Owner {
+    /** The accumulators' context. It counts their results and releases their buffer space. */
+    private final class AccumulatorContext implements PartitionAccumulator.Context {
         @Override
         public PartialBatchPacer pacer() {
             return pacer;

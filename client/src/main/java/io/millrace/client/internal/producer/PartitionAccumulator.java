@@ -41,8 +41,8 @@ import org.slf4j.LoggerFactory;
  * batches can be in flight, and each is retried until it completes. {@link SendWindow} preserves their order.
  */
 final class PartitionAccumulator {
-    /** The producer that owns the accumulator. */
-    interface Owner {
+    /** The accumulator's view of its producer. */
+    interface Context {
         PartialBatchPacer pacer();
 
         /** Returns a producer id other than {@code exhaustedId}. The future fails after roughly the given timeout. */
@@ -91,7 +91,7 @@ final class PartitionAccumulator {
     private final Duration attemptTimeout;
     private final RetryingCaller caller;
     private final Timers timers;
-    private final Owner owner;
+    private final Context context;
     private final SequenceTracker sequences;
     private final SendWindow window;
     private final SerialExecutor sends = new SerialExecutor(this, this::nextSend);
@@ -133,7 +133,7 @@ final class PartitionAccumulator {
             Duration attemptTimeout,
             RetryingCaller caller,
             Timers timers,
-            Owner owner) {
+            Context context) {
         this.topic = topic;
         this.partition = partition;
         this.creationWait = creationWait;
@@ -143,8 +143,8 @@ final class PartitionAccumulator {
         this.attemptTimeout = attemptTimeout;
         this.caller = caller;
         this.timers = timers;
-        this.owner = owner;
-        this.sequences = new SequenceTracker(owner.transaction());
+        this.context = context;
+        this.sequences = new SequenceTracker(context.transaction());
         this.window = new SendWindow(settings.maxInFlight(), settings.stopOnFailure(), sequences);
     }
 
@@ -165,7 +165,7 @@ final class PartitionAccumulator {
                 } catch (RuntimeException | Error e) { // out of memory
                     rejectsAppends |= settings.stopOnFailure();
                     rejections = rejections.isEmpty() ? new ArrayList<>() : rejections;
-                    rejections.add(() -> owner.onAppendFailed(record, ClientErrors.notSent(Futures.unwrap(e))));
+                    rejections.add(() -> context.onAppendFailed(record, ClientErrors.notSent(Futures.unwrap(e))));
                 }
             }
             closedEarly = closeBatchEarly();
@@ -198,7 +198,7 @@ final class PartitionAccumulator {
                 rejectsAppends |= settings.stopOnFailure();
             }
             MillraceException failure = ClientErrors.notSent(Futures.unwrap(e));
-            records.forEach(record -> owner.onAppendFailed(record, failure));
+            records.forEach(record -> context.onAppendFailed(record, failure));
             return;
         }
         caller.metadata().keepFresh(topic);
@@ -341,7 +341,7 @@ final class PartitionAccumulator {
     // ---------------------------------------------------------------------------------------------------------- sends
 
     private @Nullable Runnable nextSend() {
-        if (owner.isAbandoned()) { // a record may have been appended concurrently
+        if (context.isAbandoned()) { // a record may have been appended concurrently
             failAll();
             return null;
         }
@@ -401,7 +401,7 @@ final class PartitionAccumulator {
     /** Closes the open batch although others are in flight, if the {@link PartialBatchPacer} allows that. */
     private boolean closeBatchEarly() {
         ProducerBatch batch = openBatch;
-        PartialBatchPacer pacer = owner.pacer();
+        PartialBatchPacer pacer = context.pacer();
         boolean closes = batch != null
                 && !window.isEmpty()
                 && pacer.appliesTo(batch.sizeBytes(), window.size())
@@ -427,7 +427,7 @@ final class PartitionAccumulator {
     }
 
     private boolean isLingerOver(ProducerBatch batch) {
-        return owner.isClosed() || timers.nanoTime() - batch.createdNanos >= linger.toNanos();
+        return context.isClosed() || timers.nanoTime() - batch.createdNanos >= linger.toNanos();
     }
 
     private Duration remaining(ProducerBatch batch) {
@@ -437,7 +437,7 @@ final class PartitionAccumulator {
     private void requestProducerId(Duration timeout) {
         // A request started by another partition may outlast this timeout. The margin lets a specific error arrive
         // before the generic timeout.
-        CompletableFuture<Long> id = owner.producerId(exhaustedProducerId(), timeout)
+        CompletableFuture<Long> id = context.producerId(exhaustedProducerId(), timeout)
                 .copy()
                 .completeOnTimeout(NO_ID, timeout.plus(RESPONSE_MARGIN).toMillis(), TimeUnit.MILLISECONDS);
         Futures.onComplete(
@@ -512,7 +512,7 @@ final class PartitionAccumulator {
                 .setTopic(topic)
                 .setPartition(partition)
                 .setRecordBatches(ByteStrings.wrap(bytes));
-        Optional.ofNullable(owner.transaction()).ifPresent(message::setTransaction);
+        Optional.ofNullable(context.transaction()).ifPresent(message::setTransaction);
         long sentNanos = timers.nanoTime();
         Futures.onComplete(
                 caller.call(new RetryingCaller.Request<>(
@@ -524,7 +524,7 @@ final class PartitionAccumulator {
                         timeout)),
                 reply -> {
                     creationWait.markWritten();
-                    owner.pacer().onRoundTrip(timers.nanoTime() - sentNanos);
+                    context.pacer().onRoundTrip(timers.nanoTime() - sentNanos);
                     finishSend(() -> window.acknowledged(batchSend, reply));
                 },
                 failure -> {
@@ -545,7 +545,7 @@ final class PartitionAccumulator {
 
     private void resend(BatchSend batchSend, MillraceException failure, Predicate<MillraceException> notYetCreated) {
         Duration remaining = remaining(batchSend.batch);
-        if (owner.isAbandoned() || remaining.isNegative() || remaining.isZero()) {
+        if (context.isAbandoned() || remaining.isNegative() || remaining.isZero()) {
             finishSend(() -> window.failed(batchSend, failure));
         } else {
             sendProduceRequest(batchSend, remaining, notYetCreated);
@@ -625,9 +625,9 @@ final class PartitionAccumulator {
         ProducerBatch batch = completed.batch;
         Reply<ProduceResponse> reply = completed.reply();
         if (reply != null) {
-            owner.onAcknowledged(batch, reply);
+            context.onAcknowledged(batch, reply);
         } else {
-            owner.onFailed(batch, completed.failure());
+            context.onFailed(batch, completed.failure());
         }
         runCallbacks(completed, callback -> true);
         List<CompletableFuture<@Nullable Void>> reached = new ArrayList<>();
@@ -643,7 +643,7 @@ final class PartitionAccumulator {
         }
         reached.forEach(done -> done.complete(null));
         if (reply == null && settings.stopOnFailure()) {
-            owner.stop();
+            context.stop();
         }
     }
 

@@ -184,12 +184,12 @@ public final class DirectoryBroker {
         return Optional.ofNullable(process).map(up -> up.members.get(group));
     }
 
-    /** @param owner as for {@link StartingMember} */
-    public StartingMember startMember(RaftGroup group, Consumer<RaftEvent> owner) {
+    /** @param parent as for {@link StartingMember} */
+    public StartingMember startMember(RaftGroup group, Consumer<RaftEvent> parent) {
         Run up = running();
         Invariant.check(member(group.id().group()).isEmpty(), "%s is running", group.id());
         StartingMember member =
-                new StartingMember(cluster.timeline, group, up.context, up.journalOf(group.id()), random, owner);
+                new StartingMember(cluster.timeline, group, up.context, up.journalOf(group.id()), random, parent);
         up.members.put(group.id().group(), member);
         return member;
     }

@@ -10,6 +10,6 @@ public interface ObservableStateMachine extends io.millrace.raft.snapshot.StateM
     /** Returns a hash of the whole state. Equal states have equal hashes in every JVM. */
     long hash();
 
-    /** Notifies the state machine's owner of a Raft event. */
+    /** Notifies the state machine of a Raft event. */
     default void onEvent(RaftEvent event) {}
 }

@@ -53,7 +53,7 @@ class MutatedRuntimeTest {
                         return step(new Input.ReadIndex(read.readId()));
                     }
                     var ready = new io.millrace.raft.message.ReadOutcome.Ready(core.commitIndex());
-                    owner.tell(new RaftEvent.ReadIndexResult(read.readId(), ready));
+                    parent.tell(new RaftEvent.ReadIndexResult(read.readId(), ready));
                     return none();
                     """),
             Mutant.of(

@@ -15,7 +15,7 @@ import java.util.function.Consumer;
  * A member of a {@link SimulatedGroup} that its broker's process opens and closes. Any operation may reach an injected
  * power failure, which ends that process.
  */
-public final class OwnedMember {
+public final class SupervisedMember {
     private interface RowOperation<T> {
         Optional<T> apply(LogBound row) throws IOException;
     }
@@ -24,7 +24,7 @@ public final class OwnedMember {
     private final Broker<?> broker;
     private final SimulatedMember member;
 
-    OwnedMember(World world, Broker<?> broker, SimulatedMember member) {
+    SupervisedMember(World world, Broker<?> broker, SimulatedMember member) {
         this.world = world;
         this.broker = broker;
         this.member = member;
@@ -38,13 +38,13 @@ public final class OwnedMember {
     // One run
 
     /** Removes the summary, opens the log and starts the member. */
-    public void open(MemberOwner owner) {
+    public void open(MemberSupervisor supervisor) {
         withRow(row -> {
             row.clearSummary();
             return Optional.empty();
         });
         if (broker.isResponsive()) {
-            member.owner = owner;
+            member.supervisor = supervisor;
             broker.run(member);
         }
     }

@@ -4,14 +4,14 @@ import io.millrace.raft.log.storage.Disk;
 import java.util.OptionalInt;
 
 /**
- * The broker's side of one run of an {@link OwnedMember}. The methods are called while the member handles a command, so
+ * The broker's side of one run of a {@link SupervisedMember}. The methods are called while the member handles a command, so
  * they must not close it.
  */
-public interface MemberOwner {
+public interface MemberSupervisor {
     /** Returns the disk that the member asks for its free space. */
     Disk disk();
 
-    /** Queries the broker's failure detector. The owner also sends its changes to the member. */
+    /** Queries the broker's failure detector. The supervisor also sends its changes to the member. */
     boolean isReachable(int broker);
 
     /** Reports a new role, term or leader. No earlier write will be acknowledged. */

@@ -6,10 +6,10 @@ import io.millrace.partition.replica.api.ReplicaSummary;
 import io.millrace.raft.model.IdleState;
 
 /**
- * The broker's side of one run of a replica. The replica reports what happens to it, and the owner decides when it stops
+ * The broker's side of one run of a replica. The replica reports what happens to it, and the supervisor decides when it stops
  * and starts again. The methods are called on many threads, and must not block.
  */
-public interface ReplicaOwner {
+public interface ReplicaSupervisor {
     /** When a starting replica first campaigns. */
     enum FirstCampaign {
         AT_ONCE,
@@ -37,6 +37,6 @@ public interface ReplicaOwner {
     /** Returns a request that a stopping replica has not served. */
     void onReturned(PartitionCommand request);
 
-    /** Reports that the replica cannot continue. It rejects all requests until the owner stops it. */
+    /** Reports that the replica cannot continue. It rejects all requests until the supervisor stops it. */
     void onFailed(ReplicaFailure failure);
 }
