@@ -6,8 +6,8 @@ import io.millrace.partition.replica.api.ReplicaSummary;
 import io.millrace.raft.model.IdleState;
 
 /**
- * The broker's side of one run of a replica. The replica reports what happens to it, and the supervisor decides when it stops
- * and starts again. The methods are called on many threads, and must not block.
+ * The broker's side of one run of a replica. The replica reports what happens to it, and the supervisor decides when it
+ * stops and starts again. The methods are called on many threads, and must not block.
  */
 public interface ReplicaSupervisor {
     /** When a starting replica first campaigns. */

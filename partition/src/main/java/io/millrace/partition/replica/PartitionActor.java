@@ -620,7 +620,9 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         }
     }
 
-    /** The actor stays alive until its supervisor stops it, so that every request that was sent to it gets a response. */
+    /**
+     * The actor stays alive until its supervisor stops it, so that every request that was sent to it gets a response.
+     */
     private void endRun(ReplicaFailure.Kind kind, String reason) {
         stopServing(reason);
         supervisor.onFailed(new ReplicaFailure(kind, reason));

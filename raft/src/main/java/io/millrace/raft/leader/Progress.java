@@ -67,7 +67,9 @@ public final class Progress {
     private final ArrayDeque<Inflight> inflight = new ArrayDeque<>();
     private long inflightBytes;
     private boolean reading;
-    /** Whether the follower has ever rejected a request. Until then, a probe is a guess, and is not counted in flight. */
+    /**
+     * Whether the follower has ever rejected a request. Until then, a probe is a guess, and is not counted in flight.
+     */
     private boolean hasRejected;
 
     /** The number of bytes of the current snapshot that the follower has received, if it needs the snapshot. */

@@ -78,7 +78,8 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
     }
 
     /**
-     * Returns whether a group's subqueue is within its own limit and {@linkplain SendQueue#admits the budget}. Thread-safe.
+     * Returns whether a group's subqueue is within its own limit and {@linkplain SendQueue#admits the budget}.
+     * Thread-safe.
      */
     boolean admits(GroupKey group, long subqueueBytesMax, boolean isBulk) {
         return queue.bytes(group) <= subqueueBytesMax && queue.admits(group, isBulk);

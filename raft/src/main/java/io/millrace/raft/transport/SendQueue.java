@@ -11,8 +11,8 @@ import java.util.concurrent.atomic.AtomicLong;
 /**
  * The frames that wait for one outbound connection. Any thread may add frames, and the event loop drains them.
  *
- * <p>Each kind of traffic has a subqueue with its own limit, and the subqueues take turns. A backlog of records therefore
- * neither delays nor displaces the metadata group and forwarded requests.
+ * <p>Each kind of traffic has a subqueue with its own limit, and the subqueues take turns. A backlog of records
+ * therefore neither delays nor displaces the metadata group and forwarded requests.
  */
 final class SendQueue {
     /** A subqueue's turn ends with the first frame that ends after this many bytes. */

@@ -56,8 +56,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests a single member. The test acts as its parent and as the other two members. The clock is frozen, so only messages
- * drive the member.
+ * Tests a single member. The test acts as its parent and as the other two members. The clock is frozen, so only
+ * messages drive the member.
  */
 class RaftActorTest {
     private static final RaftSettings NO_TIMEOUTS =

@@ -4,8 +4,8 @@ import io.millrace.raft.log.storage.Disk;
 import java.util.OptionalInt;
 
 /**
- * The broker's side of one run of a {@link SupervisedMember}. The methods are called while the member handles a command, so
- * they must not close it.
+ * The broker's side of one run of a {@link SupervisedMember}. The methods are called while the member handles a
+ * command, so they must not close it.
  */
 public interface MemberSupervisor {
     /** Returns the disk that the member asks for its free space. */
