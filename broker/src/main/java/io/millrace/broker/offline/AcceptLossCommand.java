@@ -46,7 +46,7 @@ final class AcceptLossCommand implements Callable<Integer> {
                 String name = replica.getFileName().toString();
                 LogBound bound = LogBound.in(table, name);
                 try {
-                    new ClosedLog(FileStorage.in(replica)).checkOwner(data.ownerOf(name), bound);
+                    new ClosedLog(FileStorage.in(replica)).checkIdentity(data.logIdentityOf(name), bound);
                     accepted += accept(replica, bound) ? 1 : 0;
                 } catch (LogCorruptedException e) {
                     out.println(replica.getFileName() + ": no part is usable. " + e.getMessage()

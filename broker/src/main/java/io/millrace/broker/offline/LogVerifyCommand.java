@@ -3,7 +3,7 @@ package io.millrace.broker.offline;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.protocol.record.CorruptRecordBatchException;
 import io.millrace.raft.log.ClosedLog;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.storage.ReadOnlyStorage;
 import io.millrace.raft.log.table.LogBound;
 import io.millrace.raft.log.table.ReplicaTable;
@@ -43,13 +43,13 @@ final class LogVerifyCommand implements Callable<Integer> {
         boolean checksLengths = !OfflineLog.warnOfRedoLog(data, out) && Files.exists(data.resolve(ReplicaTable.FILE));
         Optional<ReplicaTable> table =
                 checksLengths ? Optional.of(ReplicaTable.read(new ReadOnlyStorage(data))) : Optional.empty();
-        Function<String, LogOwner> owners = DataDirectory.ownersIn(data);
+        Function<String, LogIdentity> identities = DataDirectory.logIdentitiesIn(data);
         int failed = 0;
         for (Path replica : replicas) {
             String name = replica.getFileName().toString();
             LogBound bound = table.map(rows -> LogBound.in(rows, name)).orElse(LogBound.NONE);
             try (OfflineLog log = OfflineLog.open(replica)) {
-                new ClosedLog(new ReadOnlyStorage(replica)).checkOwner(owners.apply(name), bound);
+                new ClosedLog(new ReadOnlyStorage(replica)).checkIdentity(identities.apply(name), bound);
                 OfflineLog.Summary found = log.verify();
                 Optional<String> loss = bound.lossAfter(found.last());
                 if (loss.isPresent()) {

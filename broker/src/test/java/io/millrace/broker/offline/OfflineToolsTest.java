@@ -27,7 +27,7 @@ import io.millrace.raft.log.CompactedLogStore;
 import io.millrace.raft.log.CompactedLogWriter;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.log.SegmentedLog;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.segment.SegmentIndex;
@@ -133,10 +133,10 @@ class OfflineToolsTest {
 
     @Test
     void logOfAnotherPartitionIsReportedAndNeverAccepted() throws IOException {
-        LogOwner other = LogOwner.of("old", new ReplicaId("payments", 9, 4, 1));
+        LogIdentity other = LogIdentity.of("old", new ReplicaId("payments", 9, 4, 1));
         try (var file =
                 FileStorage.in(replica(1, ORDERS)).open(segment().getFileName().toString())) {
-            file.write(other.encode(), LogOwner.POSITION);
+            file.write(other.encode(), LogIdentity.POSITION);
         }
         LossMark.suspect(FileStorage.in(replica(1, ORDERS)));
 

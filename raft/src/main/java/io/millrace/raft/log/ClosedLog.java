@@ -1,7 +1,7 @@
 package io.millrace.raft.log;
 
 import io.millrace.raft.log.segment.EntryFrame;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.segment.Segment;
@@ -22,7 +22,7 @@ import java.util.Optional;
  * change no file. The log must not be open.
  */
 public final class ClosedLog {
-    private record Head(SegmentHeader header, LogOwner owner) {}
+    private record Head(SegmentHeader header, LogIdentity identity) {}
 
     private final Storage storage;
     private final List<String> files;
@@ -39,26 +39,26 @@ public final class ClosedLog {
     }
 
     /**
-     * Checks that no segment belongs to another replica. The logs of release 2.2.0 name no owner. If such a log was
+     * Checks that no segment belongs to another replica. The logs of release 2.2.0 name no identity. If such a log was
      * passive, it must end exactly where its summary does.
      *
      * @throws LogCorruptedException for a {@linkplain LogCorruptedException#isForeign foreign} log
      */
-    public void checkOwner(LogOwner expected, LogBound bound) throws IOException {
-        if (expected.equals(LogOwner.NONE) || segments.isEmpty()) {
+    public void checkIdentity(LogIdentity expected, LogBound bound) throws IOException {
+        if (expected.equals(LogIdentity.NONE) || segments.isEmpty()) {
             return;
         }
-        boolean hasOwner = false;
+        boolean hasIdentity = false;
         for (String name : segments) {
-            LogOwner found = headOf(name).map(Head::owner).orElse(LogOwner.NONE);
+            LogIdentity found = headOf(name).map(Head::identity).orElse(LogIdentity.NONE);
             if (found.equals(expected)) {
-                hasOwner = true;
-            } else if (!found.equals(LogOwner.NONE)) {
+                hasIdentity = true;
+            } else if (!found.equals(LogIdentity.NONE)) {
                 throw LogCorruptedException.foreign(storage, name, "was written for " + found.describeFor(expected));
             }
         }
         Optional<LogPosition> summarized = bound.summarizedEnd();
-        if (!hasOwner && summarized.isPresent()) {
+        if (!hasIdentity && summarized.isPresent()) {
             checkEnd(summarized.get());
         }
     }
@@ -102,11 +102,11 @@ public final class ClosedLog {
      * Returns whether the files look like a log that was closed cleanly with this {@link SegmentedLog#sizeBytes}. It
      * reads only the sizes of the files and one header.
      */
-    public boolean matches(LogOwner expected, long sizeBytes) throws IOException {
+    public boolean matches(LogIdentity expected, long sizeBytes) throws IOException {
         if (segments.isEmpty()
                 || headOf(newestSegment())
                         .filter(head ->
-                                head.owner().equals(expected) || head.owner().equals(LogOwner.NONE))
+                                head.identity().equals(expected) || head.identity().equals(LogIdentity.NONE))
                         .isEmpty()) {
             return false;
         }
@@ -133,7 +133,7 @@ public final class ClosedLog {
         byte[] bytes = new byte[SegmentHeader.BYTES];
         try (StorageFile file = storage.open(segment)) {
             return Optional.ofNullable(SegmentHeader.decode(bytes, file.read(ByteBuffer.wrap(bytes), 0)))
-                    .map(header -> new Head(header, LogOwner.decode(bytes)));
+                    .map(header -> new Head(header, LogIdentity.decode(bytes)));
         } catch (UnsupportedOperationException newerRelease) {
             return Optional.empty(); // Recovery reports it.
         }

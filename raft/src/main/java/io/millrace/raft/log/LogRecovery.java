@@ -2,7 +2,7 @@ package io.millrace.raft.log;
 
 import io.millrace.raft.log.segment.EntryFrame;
 import io.millrace.raft.log.segment.FrameReader;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.segment.Segment;
@@ -36,16 +36,16 @@ final class LogRecovery {
     private final LogSettings settings;
     private final OffsetReader offsets;
     private final LongSupplier salts;
-    private final LogOwner owner;
+    private final LogIdentity identity;
 
     private long activeIndexedEnd;
 
-    LogRecovery(Storage storage, LogSettings settings, OffsetReader offsets, LongSupplier salts, LogOwner owner) {
+    LogRecovery(Storage storage, LogSettings settings, OffsetReader offsets, LongSupplier salts, LogIdentity identity) {
         this.storage = storage;
         this.settings = settings;
         this.offsets = offsets;
         this.salts = salts;
-        this.owner = owner;
+        this.identity = identity;
     }
 
     /**
@@ -112,7 +112,7 @@ final class LogRecovery {
         SegmentHeader header = new SegmentHeader(previous, baseOffset, salts.getAsLong());
         StorageFile file = storage.create(header.fileName());
         try {
-            file.write(header.encode().put(LogOwner.POSITION, owner.encode().array()), 0);
+            file.write(header.encode().put(LogIdentity.POSITION, identity.encode().array()), 0);
             file.flush();
             storage.syncDirectory();
             return new SegmentWriter(file, new Segment(header), SegmentHeader.BYTES);
@@ -332,7 +332,7 @@ final class LogRecovery {
             rewrite(file, 0, SegmentHeader.BYTES);
             changed = true;
         }
-        changed |= stampIfOwnerless(file);
+        changed |= stampIfUnidentified(file);
         // An entry that was durable only in the redo log can be unflushed here, if the redo log was lost after a kill.
         if (changed || segment.last().index() > indexed) {
             file.flush();
@@ -344,12 +344,12 @@ final class LogRecovery {
     }
 
     /** A torn stamp fails its own checksum, and is written again at the next recovery. */
-    private boolean stampIfOwnerless(StorageFile file) throws IOException {
+    private boolean stampIfUnidentified(StorageFile file) throws IOException {
         byte[] header = new byte[SegmentHeader.BYTES];
         file.read(ByteBuffer.wrap(header), 0);
-        boolean stamps = !owner.equals(LogOwner.NONE) && LogOwner.decode(header).equals(LogOwner.NONE);
+        boolean stamps = !identity.equals(LogIdentity.NONE) && LogIdentity.decode(header).equals(LogIdentity.NONE);
         if (stamps) {
-            file.write(owner.encode(), LogOwner.POSITION);
+            file.write(identity.encode(), LogIdentity.POSITION);
         }
         return stamps;
     }

@@ -2,7 +2,7 @@ package io.millrace.raft.log;
 
 import io.millrace.raft.log.redo.RedoLog;
 import io.millrace.raft.log.segment.EntryFrame;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.segment.Segment;
@@ -70,14 +70,14 @@ final class SegmentAppender {
             LongSupplier salts,
             RedoLog.@Nullable Handle redo,
             LogBound bound,
-            LogOwner owner)
+            LogIdentity identity)
             throws IOException {
         this.redo = redo;
         this.bound = bound;
         this.storage = storage;
         this.settings = settings;
         this.offsets = offsets;
-        this.recovery = new LogRecovery(storage, settings, offsets, salts, owner);
+        this.recovery = new LogRecovery(storage, settings, offsets, salts, identity);
         LogRecovery.Recovered recovered = recovery.recover();
         this.writer = recovered.writer();
         this.view = viewOf(recovered, 0);

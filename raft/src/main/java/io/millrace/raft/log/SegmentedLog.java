@@ -1,7 +1,7 @@
 package io.millrace.raft.log;
 
 import io.millrace.raft.log.redo.RedoLog;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.segment.Segment;
@@ -68,7 +68,7 @@ public final class SegmentedLog implements Closeable {
             LongSupplier salts,
             RedoLog.@Nullable Handle redo,
             LogBound bound,
-            LogOwner owner)
+            LogIdentity identity)
             throws IOException {
         if (redo != null) {
             redo.barrier(); // Recovery may truncate the log.
@@ -83,7 +83,7 @@ public final class SegmentedLog implements Closeable {
         this.redo = redo;
         this.storage = storage;
         this.offsets = offsets;
-        this.appender = new SegmentAppender(storage, settings, offsets, salts, redo, bound, owner);
+        this.appender = new SegmentAppender(storage, settings, offsets, salts, redo, bound, identity);
         this.reader = new LogReader(storage, settings, offsets, appender::view);
         this.snapshots = new StartSnapshotStore(storage, appender::view);
         try {
@@ -110,8 +110,8 @@ public final class SegmentedLog implements Closeable {
      *
      * @param redo lets the log share fsyncs with others, unless it is null
      * @param bound the log's row in the replica table. A shorter log still opens, but gets a {@code LossMark}.
-     * @param owner is written into the active segment and all later ones. The caller must first have used {@link
-     *     ClosedLog#checkOwner}.
+     * @param identity is written into the active segment and all later ones. The caller must first have used {@link
+     *     ClosedLog#checkIdentity}.
      * @param salts supplies a random number for each new segment
      */
     public static SegmentedLog openShared(
@@ -121,15 +121,15 @@ public final class SegmentedLog implements Closeable {
             LongSupplier salts,
             RedoLog.@Nullable Handle redo,
             LogBound bound,
-            LogOwner owner)
+            LogIdentity identity)
             throws IOException {
-        return new SegmentedLog(storage, settings, offsets, salts, redo, bound, owner);
+        return new SegmentedLog(storage, settings, offsets, salts, redo, bound, identity);
     }
 
     /** Opens the log with a given source of segment salts, which makes simulations deterministic. */
     static SegmentedLog open(Storage storage, LogSettings settings, OffsetReader offsets, LongSupplier salts)
             throws IOException {
-        return new SegmentedLog(storage, settings, offsets, salts, null, LogBound.NONE, LogOwner.NONE);
+        return new SegmentedLog(storage, settings, offsets, salts, null, LogBound.NONE, LogIdentity.NONE);
     }
 
     /** Returns whether the directory contains a log. A log whose deletion has started does not count. */

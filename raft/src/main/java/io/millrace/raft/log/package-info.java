@@ -37,8 +37,8 @@
  *   <tr><td>24</td><td>next offset at that index, int64</td></tr>
  *   <tr><td>32</td><td>salt, int64, random</td></tr>
  *   <tr><td>40</td><td>CRC32C of the preceding bytes</td></tr>
- *   <tr><td>44</td><td>the {@code LogOwner}, four times int32: cluster, topic id, partition and broker</td></tr>
- *   <tr><td>60</td><td>CRC32C of the owner. If it is wrong, the segment names no owner, as in release 2.2.0</td></tr>
+ *   <tr><td>44</td><td>the {@code LogIdentity}, four times int32: cluster, topic id, partition and broker</td></tr>
+ *   <tr><td>60</td><td>CRC32C of the identity. If it is wrong, the segment has none, as in release 2.2.0</td></tr>
  * </table>
  *
  * <table>

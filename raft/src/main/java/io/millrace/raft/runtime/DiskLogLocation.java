@@ -5,7 +5,7 @@ import io.millrace.raft.log.LogCorruptedException;
 import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.redo.RedoLog;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.log.table.LogBound;
@@ -194,7 +194,7 @@ final class DiskLogLocation implements LogWriter.LogLocation {
 
     private LogWriter.Opened open(Storage storage, boolean created) throws IOException {
         // The check needs the summary. It must also precede recovery, which would adopt a foreign log.
-        new ClosedLog(storage).checkOwner(owner(), bound());
+        new ClosedLog(storage).checkIdentity(identity(), bound());
         bound().clearSummary();
 
         // The metadata group must not queue behind records.
@@ -206,7 +206,7 @@ final class DiskLogLocation implements LogWriter.LogLocation {
                 .orElse(null);
 
         SegmentedLog opened =
-                SegmentedLog.openShared(storage, context.log(), group.offsets(), salts, redo, bound(), owner());
+                SegmentedLog.openShared(storage, context.log(), group.offsets(), salts, redo, bound(), identity());
         try {
             lossMark = LossMark.read(storage);
             return new LogWriter.Opened(opened, created, opened.startSnapshot());
@@ -216,8 +216,8 @@ final class DiskLogLocation implements LogWriter.LogLocation {
         }
     }
 
-    private LogOwner owner() {
-        return context.openLogs().ownerOf(group.id());
+    private LogIdentity identity() {
+        return context.openLogs().logIdentityOf(group.id());
     }
 
     private LogBound bound() {

@@ -3,7 +3,7 @@ package io.millrace.raft.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.segment.SegmentHeader;
 import io.millrace.raft.log.segment.SegmentIndex;
@@ -17,27 +17,27 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 class ClosedLogTest {
-    private static final LogOwner OWNER = LogOwner.of("ours", new TestMemberId(7, 1));
-    private static final LogOwner OTHER = LogOwner.of("ours", new TestMemberId(8, 1));
+    private static final LogIdentity IDENTITY = LogIdentity.of("ours", new TestMemberId(7, 1));
+    private static final LogIdentity OTHER = LogIdentity.of("ours", new TestMemberId(8, 1));
 
     private final Random random = new Random(1);
     private final SimulatedStorage storage = new SimulatedStorage();
 
-    private SegmentedLog open(SimulatedStorage directory, LogOwner owner, LogBound bound) throws IOException {
+    private SegmentedLog open(SimulatedStorage directory, LogIdentity identity, LogBound bound) throws IOException {
         return SegmentedLog.openShared(
-                directory, LogFixtures.SMALL, OffsetReader.recordBatches(), random::nextLong, null, bound, owner);
+                directory, LogFixtures.SMALL, OffsetReader.recordBatches(), random::nextLong, null, bound, identity);
     }
 
     /** Returns the size of the closed log. */
-    private long write(SimulatedStorage directory, LogOwner owner, int entries) throws IOException {
-        try (SegmentedLog log = open(directory, owner, LogBound.NONE)) {
+    private long write(SimulatedStorage directory, LogIdentity identity, int entries) throws IOException {
+        try (SegmentedLog log = open(directory, identity, LogBound.NONE)) {
             log.append(LogFixtures.entriesAfter(List.of(), entries, 1, 200));
             return log.sizeBytes();
         }
     }
 
-    private void assertForeign(SimulatedStorage directory, LogOwner expected, LogBound bound, String message) {
-        assertThatThrownBy(() -> new ClosedLog(directory).checkOwner(expected, bound))
+    private void assertForeign(SimulatedStorage directory, LogIdentity expected, LogBound bound, String message) {
+        assertThatThrownBy(() -> new ClosedLog(directory).checkIdentity(expected, bound))
                 .isInstanceOfSatisfying(LogCorruptedException.class, e -> assertThat(e.isForeign())
                         .isTrue())
                 .hasMessageContaining(message);
@@ -45,39 +45,39 @@ class ClosedLogTest {
 
     @Test
     void logOfAnotherGroupBrokerOrClusterIsForeign() throws IOException {
-        write(storage, OWNER, 3);
+        write(storage, IDENTITY, 3);
 
-        new ClosedLog(storage).checkOwner(OWNER, LogBound.NONE);
+        new ClosedLog(storage).checkIdentity(IDENTITY, LogBound.NONE);
         assertForeign(storage, OTHER, LogBound.NONE, "topic with id 7 on broker 1.");
-        assertForeign(storage, LogOwner.of("ours", new TestMemberId(7, 2)), LogBound.NONE, "on broker 1.");
-        assertForeign(storage, LogOwner.of("theirs", new TestMemberId(7, 1)), LogBound.NONE, "of another cluster");
+        assertForeign(storage, LogIdentity.of("ours", new TestMemberId(7, 2)), LogBound.NONE, "on broker 1.");
+        assertForeign(storage, LogIdentity.of("theirs", new TestMemberId(7, 1)), LogBound.NONE, "of another cluster");
     }
 
     @Test
     void oneForeignSegmentIsEnough() throws IOException {
         SimulatedStorage other = new SimulatedStorage();
-        write(storage, OWNER, 30);
+        write(storage, IDENTITY, 30);
         write(other, OTHER, 30);
         storage.restore(SegmentHeader.fileName(1), other);
 
-        assertForeign(storage, OWNER, LogBound.NONE, "topic with id 8");
+        assertForeign(storage, IDENTITY, LogBound.NONE, "topic with id 8");
     }
 
     @Test
-    void ownerlessLogIsStampedWhereverThePowerFails() throws IOException {
-        write(storage, LogOwner.NONE, 3);
+    void unidentifiedLogIsStampedWhereverThePowerFails() throws IOException {
+        write(storage, LogIdentity.NONE, 3);
         for (int attempt = 0; attempt < 200; attempt++) {
             SimulatedStorage copy = storage.copy();
             copy.haltAfter(attempt % 5);
             try {
-                open(copy, OWNER, LogBound.NONE).close();
+                open(copy, IDENTITY, LogBound.NONE).close();
             } catch (IOException halted) {
                 // The next start must cope with what is left.
             }
             copy.crash(random);
 
-            new ClosedLog(copy).checkOwner(OWNER, LogBound.NONE);
-            try (SegmentedLog log = open(copy, OWNER, LogBound.NONE)) {
+            new ClosedLog(copy).checkIdentity(IDENTITY, LogBound.NONE);
+            try (SegmentedLog log = open(copy, IDENTITY, LogBound.NONE)) {
                 assertThat(log.read(1, 3, Integer.MAX_VALUE)).hasSize(3);
             }
             assertForeign(copy, OTHER, LogBound.NONE, "topic with id 7");
@@ -85,20 +85,20 @@ class ClosedLogTest {
     }
 
     @Test
-    void ownerlessLogMustEndAtItsSummary() throws IOException {
+    void unidentifiedLogMustEndAtItsSummary() throws IOException {
         LogBound bound = LogBound.in(ReplicaTable.read(new SimulatedStorage()), "a");
-        write(storage, LogOwner.NONE, 3);
-        try (SegmentedLog log = open(storage, LogOwner.NONE, bound)) {
+        write(storage, LogIdentity.NONE, 3);
+        try (SegmentedLog log = open(storage, LogIdentity.NONE, bound)) {
             assertThat(bound.setSummary(log.lastPosition(), new byte[1])).isTrue();
         }
-        new ClosedLog(storage).checkOwner(OWNER, bound);
+        new ClosedLog(storage).checkIdentity(IDENTITY, bound);
         storage.delete(SegmentIndex.fileName(1));
-        new ClosedLog(storage).checkOwner(OWNER, bound);
+        new ClosedLog(storage).checkIdentity(IDENTITY, bound);
 
         for (int entries : List.of(2, 30)) {
             SimulatedStorage other = new SimulatedStorage();
-            write(other, LogOwner.NONE, entries);
-            assertForeign(other, OWNER, bound, "ends at entry " + entries);
+            write(other, LogIdentity.NONE, entries);
+            assertForeign(other, IDENTITY, bound, "ends at entry " + entries);
         }
     }
 
@@ -106,7 +106,7 @@ class ClosedLogTest {
     void cleanlyClosedLogMatchesItsSize() throws IOException {
         List<Entry> entries = LogFixtures.entriesAfter(List.of(), 60, 1, 200);
         for (int step = 0; step < 200; step++) {
-            SegmentedLog log = open(storage, OWNER, LogBound.NONE);
+            SegmentedLog log = open(storage, IDENTITY, LogBound.NONE);
             int last = (int) log.lastPosition().index();
             switch (random.nextInt(5)) {
                 case 0 -> log.roll();
@@ -117,7 +117,7 @@ class ClosedLogTest {
             long sizeBytes = log.sizeBytes();
             log.close();
 
-            assertThat(new ClosedLog(storage).matches(OWNER, sizeBytes))
+            assertThat(new ClosedLog(storage).matches(IDENTITY, sizeBytes))
                     .as("step %s", step)
                     .isTrue();
         }
@@ -125,15 +125,15 @@ class ClosedLogTest {
 
     @Test
     void changedFilesDoNotMatch() throws IOException {
-        long sizeBytes = write(storage, OWNER, 30);
+        long sizeBytes = write(storage, IDENTITY, 30);
         assertThat(new ClosedLog(storage).matches(OTHER, sizeBytes)).isFalse();
-        assertThat(new ClosedLog(new SimulatedStorage()).matches(OWNER, sizeBytes))
+        assertThat(new ClosedLog(new SimulatedStorage()).matches(IDENTITY, sizeBytes))
                 .isFalse();
         for (String name :
                 storage.list().stream().filter(SegmentHeader::isFileName).toList()) {
             SimulatedStorage emptied = storage.copy();
             emptied.truncateExternally(name, 0);
-            assertThat(new ClosedLog(emptied).matches(OWNER, sizeBytes)).isFalse();
+            assertThat(new ClosedLog(emptied).matches(IDENTITY, sizeBytes)).isFalse();
         }
     }
 }

@@ -1,7 +1,7 @@
 package io.millrace.raft.log;
 
 import io.millrace.raft.log.redo.RedoLog;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.storage.DiskReadException;
@@ -231,7 +231,7 @@ public final class SimulatedStorage implements Storage {
     public SegmentedLog openLog(
             LogSettings settings, OffsetReader offsets, LongSupplier salts, RedoLog.Handle redo, LogBound bound)
             throws IOException {
-        return SegmentedLog.openShared(this, settings, offsets, salts, redo, bound, LogOwner.NONE);
+        return SegmentedLog.openShared(this, settings, offsets, salts, redo, bound, LogIdentity.NONE);
     }
 
     /** Returns the total size of all files. */

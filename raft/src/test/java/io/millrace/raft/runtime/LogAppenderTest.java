@@ -7,7 +7,7 @@ import akka.actor.testkit.typed.javadsl.TestInbox;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.SimulatedStorage;
 import io.millrace.raft.log.redo.RedoFixture;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.table.LogBound;
@@ -32,7 +32,7 @@ class LogAppenderTest {
                 new Random()::nextLong,
                 redo.handle("a"),
                 LogBound.NONE,
-                LogOwner.NONE);
+                LogIdentity.NONE);
         TestInbox<LogWriter.Command> writer = TestInbox.create();
         LogAppender appender = new LogAppender(
                 log, writer.getRef(), TestInbox.<RaftCommand>create().getRef());

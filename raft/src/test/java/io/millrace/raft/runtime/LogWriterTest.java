@@ -13,7 +13,7 @@ import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.SimulatedStorage;
 import io.millrace.raft.log.redo.RedoFixture;
 import io.millrace.raft.log.redo.RedoLog;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.table.LogBound;
@@ -344,7 +344,7 @@ public class LogWriterTest {
                     new Random()::nextLong,
                     redoHandle,
                     LogBound.NONE,
-                    LogOwner.NONE);
+                    LogIdentity.NONE);
             return new LogWriter.Opened(log, true, Optional.empty());
         }
 

@@ -9,7 +9,7 @@ import io.millrace.raft.log.cache.CacheBudget;
 import io.millrace.raft.log.cache.OpenLogs;
 import io.millrace.raft.log.cache.ReadAheadCache;
 import io.millrace.raft.log.cache.ReplicaLog;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.membership.MembershipChange;
 import io.millrace.raft.message.HardState;
@@ -119,7 +119,7 @@ final class RunningReplica implements MemberHarness.Simulator {
         Peers peers = new Peers();
         return new TestRaftContext(
                 supervisor().map(MemberSupervisor::disk).orElseGet(TestDisk::new), // The member only asks for the free space.
-                new OpenLogs(Optional.empty(), Optional.empty(), member -> LogOwner.NONE, new ReadAheadCache(2)),
+                new OpenLogs(Optional.empty(), Optional.empty(), member -> LogIdentity.NONE, new ReadAheadCache(2)),
                 world.scenario.settings(),
                 world.scenario.log(),
                 new CacheBudget(new CacheBudget.Limits(cacheBytesMax, cacheBytesMax)),

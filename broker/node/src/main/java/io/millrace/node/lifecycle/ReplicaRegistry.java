@@ -255,7 +255,7 @@ public final class ReplicaRegistry {
             return Optional.empty();
         }
         OpenLogs logs = resources.openLogs();
-        new ClosedLog(filesOf(id)).checkOwner(logs.ownerOf(id), logs.boundOf(id));
+        new ClosedLog(filesOf(id)).checkIdentity(logs.logIdentityOf(id), logs.boundOf(id));
         return Optional.of(SegmentedLog.open(filesOf(id), resources.log(), OffsetReader.recordBatches()));
     }
 

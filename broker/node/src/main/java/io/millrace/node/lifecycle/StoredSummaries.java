@@ -83,7 +83,7 @@ final class StoredSummaries {
             return;
         }
         if (new ClosedLog(disk.storageOf(id))
-                .matches(logs.ownerOf(id), summary.get().sizeBytes())) {
+                .matches(logs.logIdentityOf(id), summary.get().sizeBytes())) {
             matching.add(id.group());
         } else {
             LOG.info("The files of {} differ from its summary, so it opens and checks its log", id.group());

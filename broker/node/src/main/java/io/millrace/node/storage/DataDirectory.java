@@ -14,7 +14,7 @@ import io.millrace.node.config.InvalidSettingsException;
 import io.millrace.protocol.RestoreOffer;
 import io.millrace.raft.log.redo.RedoLog;
 import io.millrace.raft.log.redo.RedoReplay;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskOperations;
 import io.millrace.raft.log.storage.FileStorage;
@@ -190,18 +190,21 @@ public final class DataDirectory implements AutoCloseable {
         return dataDir.resolve("replicas");
     }
 
-    /** Returns the owner that the log in a subdirectory of {@link #replicas()} must name. */
-    public LogOwner ownerOf(String group) {
-        return metadata.ownerOf(group);
+    /** Returns the identity that the log in a subdirectory of {@link #replicas()} must name. */
+    public LogIdentity logIdentityOf(String group) {
+        return metadata.logIdentityOf(group);
     }
 
-    /** Returns {@link #ownerOf} for a directory that is not locked. Without a usable broker.json, no owner is known. */
-    public static Function<String, LogOwner> ownersIn(Path path) throws IOException {
+    /**
+     * Returns {@link #logIdentityOf} for a directory that is not locked. Without a usable broker.json, no identity is
+     * known.
+     */
+    public static Function<String, LogIdentity> logIdentitiesIn(Path path) throws IOException {
         try {
             Optional<DirectoryMetadata> found = read(path);
-            return group -> found.map(metadata -> metadata.ownerOf(group)).orElse(LogOwner.NONE);
+            return group -> found.map(metadata -> metadata.logIdentityOf(group)).orElse(LogIdentity.NONE);
         } catch (StartupException | InvalidSettingsException unusable) {
-            return group -> LogOwner.NONE;
+            return group -> LogIdentity.NONE;
         }
     }
 

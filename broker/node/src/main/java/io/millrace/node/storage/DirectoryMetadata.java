@@ -3,7 +3,7 @@ package io.millrace.node.storage;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.millrace.partition.routing.ReplicaId;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
@@ -104,14 +104,14 @@ record DirectoryMetadata(
                 featureLevel);
     }
 
-    /** Returns the owner that the log in a subdirectory of {@code replicas} must name, if that is known. */
-    LogOwner ownerOf(String group) {
+    /** Returns the identity that the log in a subdirectory of {@code replicas} must name, if that is known. */
+    LogIdentity logIdentityOf(String group) {
         try {
             return cluster == null
-                    ? LogOwner.NONE
-                    : LogOwner.of(cluster.identity().originalId(), ReplicaId.parse(group + "@" + brokerId));
+                    ? LogIdentity.NONE
+                    : LogIdentity.of(cluster.identity().originalId(), ReplicaId.parse(group + "@" + brokerId));
         } catch (IllegalArgumentException notAReplica) {
-            return LogOwner.NONE;
+            return LogIdentity.NONE;
         }
     }
 

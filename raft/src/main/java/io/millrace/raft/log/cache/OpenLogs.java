@@ -2,7 +2,7 @@ package io.millrace.raft.log.cache;
 
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.redo.RedoLog;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.table.LogBound;
 import io.millrace.raft.log.table.ReplicaTable;
 import io.millrace.raft.log.table.RowKind;
@@ -24,7 +24,7 @@ public final class OpenLogs {
 
     private final Optional<RedoLog> redoLog;
     private final Optional<ReplicaTable> table;
-    private final Function<MemberId, LogOwner> owners;
+    private final Function<MemberId, LogIdentity> identities;
     private final Map<MemberId, String> dataLosses = new ConcurrentHashMap<>();
 
     /** Creates an instance whose logs share no fsyncs, and have no replica table. */
@@ -32,18 +32,18 @@ public final class OpenLogs {
         this(Optional.empty(), Optional.empty());
     }
 
-    /** Creates an instance whose logs name no owner. */
+    /** Creates an instance whose logs name no identity. */
     public OpenLogs(Optional<RedoLog> redoLog, Optional<ReplicaTable> table) {
-        this(redoLog, table, member -> LogOwner.NONE, new ReadAheadCache(ReadAheadCache.SLOTS));
+        this(redoLog, table, member -> LogIdentity.NONE, new ReadAheadCache(ReadAheadCache.SLOTS));
     }
 
-    /** @param owners returns the owner that a member's log must name */
+    /** @param identities returns the identity that a member's log must name */
     public OpenLogs(
             Optional<RedoLog> redoLog,
             Optional<ReplicaTable> table,
-            Function<MemberId, LogOwner> owners,
+            Function<MemberId, LogIdentity> identities,
             ReadAheadCache readAheadCache) {
-        this.owners = owners;
+        this.identities = identities;
         this.readAheadCache = readAheadCache;
         this.redoLog = redoLog;
         this.table = table;
@@ -68,8 +68,8 @@ public final class OpenLogs {
                         .isPresent();
     }
 
-    public LogOwner ownerOf(MemberId replica) {
-        return owners.apply(replica);
+    public LogIdentity logIdentityOf(MemberId replica) {
+        return identities.apply(replica);
     }
 
     /** Removes the rows of a replica whose files have been deleted. Blocks. */

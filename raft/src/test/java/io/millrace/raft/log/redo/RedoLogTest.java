@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.SimulatedStorage;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.segment.SegmentHeader;
@@ -54,7 +54,7 @@ class RedoLogTest {
                 new Random()::nextLong,
                 redo.handle(name),
                 LogBound.in(redo.table, name),
-                LogOwner.NONE);
+                LogIdentity.NONE);
     }
 
     private void append(SegmentedLog log) throws IOException {
@@ -378,7 +378,7 @@ class RedoLogTest {
                         new Random()::nextLong,
                         real.handle("a", () -> true),
                         LogBound.NONE,
-                        LogOwner.NONE)) {
+                        LogIdentity.NONE)) {
             beforeAppend = Files.readAllBytes(segment);
             real.policy().onGroup(2);
             log.appendShared(entries).orElseThrow().durable().join();

@@ -5,7 +5,7 @@ import io.millrace.raft.log.cache.CacheBudget;
 import io.millrace.raft.log.cache.OpenLogs;
 import io.millrace.raft.log.cache.ReadAheadCache;
 import io.millrace.raft.log.redo.SimulatedRedoLog;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.table.DirectoryAge;
 import io.millrace.raft.log.table.LowerBound;
@@ -241,7 +241,7 @@ public final class DirectoryBroker {
                     new OpenLogs(
                             Optional.of(redo.log),
                             Optional.of(table),
-                            member -> LogOwner.of("simulated", member),
+                            member -> LogIdentity.of("simulated", member),
                             new ReadAheadCache(2)),
                     RaftSettings.DEFAULT,
                     logSettings,

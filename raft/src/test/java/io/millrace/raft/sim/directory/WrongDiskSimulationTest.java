@@ -53,9 +53,9 @@ class WrongDiskSimulationTest {
                     "for (String peer : names(RowKind.PEER))",
                     "for (String peer : List.<String>of())"),
             Mutant.of(
-                    "the owner of a log is not checked",
+                    "the identity of a log is not checked",
                     "io.millrace.raft.runtime.DiskLogLocation",
-                    "new ClosedLog(storage).checkOwner(owner(), bound());",
+                    "new ClosedLog(storage).checkIdentity(identity(), bound());",
                     ""),
             Mutant.of(
                             "a read does not check the term",

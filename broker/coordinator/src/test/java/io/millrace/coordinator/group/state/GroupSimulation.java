@@ -79,7 +79,7 @@ final class GroupSimulation implements SimulatedMembers.Environment {
         Event event = events.remove();
         now = event.at();
         event.action().run();
-        members.checkOwners();
+        members.checkIdentitys();
     }
 
     @Override

@@ -68,12 +68,12 @@ final class ReplicatedGroupSimulation implements SimulatedMembers.Environment {
         members.start();
         for (int i = 0; i < events; i++) {
             brokers.run(1);
-            members.checkOwners();
+            members.checkIdentitys();
         }
         brokers.heal();
         members.heal();
         brokers.runUntil(() -> "rest: " + members.instability(latest), SimulatedMembers.SETTLE, () -> {
-            members.checkOwners();
+            members.checkIdentitys();
             return brokers.eventCount() % 100 == 0
                     && members.instability(latest).isEmpty()
                     && partition.hasConverged();

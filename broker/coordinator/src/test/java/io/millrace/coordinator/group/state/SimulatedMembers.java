@@ -529,7 +529,7 @@ final class SimulatedMembers {
     }
 
     /** Checks that no partition has two active owners. Must be called after each event. */
-    void checkOwners() {
+    void checkIdentitys() {
         Map<PartitionKey, String> processing = new HashMap<>();
         for (SimulatedConsumer member : members) {
             for (PartitionKey partition : member.positions.keySet()) {

@@ -12,17 +12,17 @@ import java.util.zip.CRC32C;
  * @param groupId the low 32 bits of the group's id, which is the topic id of a partition
  * @param groupIndex the number of the partition
  */
-public record LogOwner(int cluster, int groupId, int groupIndex, int brokerId) {
-    /** The owner of a segment that names none. A log that is opened with it is neither checked nor stamped. */
-    public static final LogOwner NONE = new LogOwner(0, 0, 0, -1);
+public record LogIdentity(int cluster, int groupId, int groupIndex, int brokerId) {
+    /** The identity of a segment that names none. A log that is opened with it is neither checked nor stamped. */
+    public static final LogIdentity NONE = new LogIdentity(0, 0, 0, -1);
 
     /** The position in the segment's file. */
     public static final int POSITION = 44;
 
     private static final int FIELD_BYTES = 4 * Integer.BYTES;
 
-    public static LogOwner of(String originalClusterId, MemberId member) {
-        return new LogOwner(
+    public static LogIdentity of(String originalClusterId, MemberId member) {
+        return new LogIdentity(
                 originalClusterId.hashCode(),
                 (int) member.groupKey().id(),
                 member.groupKey().index(),
@@ -39,15 +39,15 @@ public record LogOwner(int cluster, int groupId, int groupIndex, int brokerId) {
         return bytes.clear();
     }
 
-    /** Returns the owner in a complete segment header, or {@link #NONE} if its checksum is wrong. */
-    public static LogOwner decode(byte[] header) {
+    /** Returns the identity in a complete segment header, or {@link #NONE} if its checksum is wrong. */
+    public static LogIdentity decode(byte[] header) {
         ByteBuffer bytes = ByteBuffer.wrap(header).position(POSITION);
-        LogOwner owner = new LogOwner(bytes.getInt(), bytes.getInt(), bytes.getInt(), bytes.getInt());
-        return bytes.getInt() == crcOf(header, POSITION) ? owner : NONE;
+        LogIdentity identity = new LogIdentity(bytes.getInt(), bytes.getInt(), bytes.getInt(), bytes.getInt());
+        return bytes.getInt() == crcOf(header, POSITION) ? identity : NONE;
     }
 
-    /** Describes this owner to an operator who expects the other one. */
-    public String describeFor(LogOwner expected) {
+    /** Describes this identity for an error message. It mentions the cluster only if that differs. */
+    public String describeFor(LogIdentity expected) {
         return (groupId == 0 ? "the metadata" : "partition " + groupIndex + " of the topic with id " + groupId)
                 + " on broker " + brokerId + (cluster == expected.cluster ? "" : " of another cluster");
     }
