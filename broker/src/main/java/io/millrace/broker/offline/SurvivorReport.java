@@ -33,7 +33,8 @@ record SurvivorReport(int brokerId, ClusterIdentity cluster, LogPosition last, S
         Path replica = directory.replicas().resolve(METADATA);
         if (Files.isDirectory(replica) && SegmentedLog.exists(new ReadOnlyStorage(replica))) {
             try (OfflineLog log = OfflineLog.open(replica)) {
-                new ClosedLog(new ReadOnlyStorage(replica)).checkIdentity(directory.logIdentityOf(METADATA), LogBound.NONE);
+                new ClosedLog(new ReadOnlyStorage(replica))
+                        .checkIdentity(directory.logIdentityOf(METADATA), LogBound.NONE);
                 MetadataStateMachine machine = new MetadataStateMachine(cluster.initialVoters());
                 log.replay(machine);
                 String metadata = new String(machine.snapshot().toByteArray(), StandardCharsets.UTF_8);

@@ -19,7 +19,10 @@ final class LeadershipReporter {
     private List<Integer> inSync = List.of();
 
     LeadershipReporter(
-            ReplicaState state, ActorRef<PartitionCommand> self, ReplicaSupervisor supervisor, LedPartitions ledPartitions) {
+            ReplicaState state,
+            ActorRef<PartitionCommand> self,
+            ReplicaSupervisor supervisor,
+            LedPartitions ledPartitions) {
         this.state = state;
         this.load = state.load();
         this.self = self;

@@ -518,7 +518,10 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private void onPassivationCheck(PassivationCheck check) {
         if (isIdle(check)) {
             raft.tell(new RaftCommand.CheckIdle(
-                    state.commitIndex(), check.brokersAllowedToLag(), false, idle -> idle.ifPresent(supervisor::onIdle)));
+                    state.commitIndex(),
+                    check.brokersAllowedToLag(),
+                    false,
+                    idle -> idle.ifPresent(supervisor::onIdle)));
         }
     }
 

@@ -105,8 +105,8 @@ public final class ClosedLog {
     public boolean matches(LogIdentity expected, long sizeBytes) throws IOException {
         if (segments.isEmpty()
                 || headOf(newestSegment())
-                        .filter(head ->
-                                head.identity().equals(expected) || head.identity().equals(LogIdentity.NONE))
+                        .filter(head -> head.identity().equals(expected)
+                                || head.identity().equals(LogIdentity.NONE))
                         .isEmpty()) {
             return false;
         }

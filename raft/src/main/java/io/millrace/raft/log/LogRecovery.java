@@ -112,7 +112,8 @@ final class LogRecovery {
         SegmentHeader header = new SegmentHeader(previous, baseOffset, salts.getAsLong());
         StorageFile file = storage.create(header.fileName());
         try {
-            file.write(header.encode().put(LogIdentity.POSITION, identity.encode().array()), 0);
+            file.write(
+                    header.encode().put(LogIdentity.POSITION, identity.encode().array()), 0);
             file.flush();
             storage.syncDirectory();
             return new SegmentWriter(file, new Segment(header), SegmentHeader.BYTES);
@@ -347,7 +348,8 @@ final class LogRecovery {
     private boolean stampIfUnidentified(StorageFile file) throws IOException {
         byte[] header = new byte[SegmentHeader.BYTES];
         file.read(ByteBuffer.wrap(header), 0);
-        boolean stamps = !identity.equals(LogIdentity.NONE) && LogIdentity.decode(header).equals(LogIdentity.NONE);
+        boolean stamps =
+                !identity.equals(LogIdentity.NONE) && LogIdentity.decode(header).equals(LogIdentity.NONE);
         if (stamps) {
             file.write(identity.encode(), LogIdentity.POSITION);
         }

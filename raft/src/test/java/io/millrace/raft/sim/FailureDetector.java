@@ -52,7 +52,9 @@ final class FailureDetector {
 
     /** Usually notices at once that a process has opened or closed its connections. A power failure closes none. */
     void onConnectionsChanged(SimulatedMember other) {
-        if (replica.member.supervisor == null && !world.network.isCut(other.id, replica.id()) && random.nextInt(10) > 0) {
+        if (replica.member.supervisor == null
+                && !world.network.isCut(other.id, replica.id())
+                && random.nextInt(10) > 0) {
             world.timeline.after(1 + random.nextLong(CONNECTION_DELAY_MICROS_MAX), () -> {
                 suspected.add(other.id);
                 check(other);

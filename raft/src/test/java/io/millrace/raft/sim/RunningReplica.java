@@ -118,7 +118,9 @@ final class RunningReplica implements MemberHarness.Simulator {
         int cacheBytesMax = world.scenario.cacheBytesMax();
         Peers peers = new Peers();
         return new TestRaftContext(
-                supervisor().map(MemberSupervisor::disk).orElseGet(TestDisk::new), // The member only asks for the free space.
+                supervisor()
+                        .map(MemberSupervisor::disk)
+                        .orElseGet(TestDisk::new), // The member only asks for the free space.
                 new OpenLogs(Optional.empty(), Optional.empty(), member -> LogIdentity.NONE, new ReadAheadCache(2)),
                 world.scenario.settings(),
                 world.scenario.log(),

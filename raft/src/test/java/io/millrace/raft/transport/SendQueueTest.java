@@ -89,7 +89,9 @@ class SendQueueTest {
     /** Queues a frame that starts with the number of its subqueue, and returns a copy. */
     private ByteBuffer add(int subqueue, byte[] body) {
         List<ByteBuffer> parts = List.of(ByteBuffer.wrap(new byte[] {(byte) subqueue}), ByteBuffer.wrap(body));
-        queue.add(SUBQUEUES.get(subqueue), parts.stream().map(ByteBuffer::duplicate).toList());
+        queue.add(
+                SUBQUEUES.get(subqueue),
+                parts.stream().map(ByteBuffer::duplicate).toList());
         return PeerFixtures.concat(parts);
     }
 

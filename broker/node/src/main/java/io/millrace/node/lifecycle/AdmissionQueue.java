@@ -155,9 +155,6 @@ final class AdmissionQueue {
     }
 
     private ReasonQueue queueOf(StartReason reason) {
-        return byReason.stream()
-                .filter(it -> it.reason() == reason)
-                .findFirst()
-                .orElseThrow();
+        return byReason.stream().filter(it -> it.reason() == reason).findFirst().orElseThrow();
     }
 }

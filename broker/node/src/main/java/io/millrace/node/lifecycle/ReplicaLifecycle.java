@@ -636,7 +636,9 @@ final class ReplicaLifecycle {
         }
         boolean isFirst =
                 state.summary().map(log -> log.raft().leader() == id.brokerId()).orElse(assignment.isPreferredLeader());
-        return isFirst ? ReplicaSupervisor.FirstCampaign.AT_ONCE : ReplicaSupervisor.FirstCampaign.AFTER_ELECTION_TIMEOUT;
+        return isFirst
+                ? ReplicaSupervisor.FirstCampaign.AT_ONCE
+                : ReplicaSupervisor.FirstCampaign.AFTER_ELECTION_TIMEOUT;
     }
 
     /** During a reassignment, only the group itself knows its voters. */

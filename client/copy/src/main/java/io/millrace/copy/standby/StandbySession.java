@@ -417,8 +417,9 @@ final class StandbySession implements AutoCloseable {
         replaced.clear();
         pending.add(0, nextBase.overtaken());
 
-        String text = names.stream().limit(STUCK_NAMES_MAX).map(Object::toString).collect(Collectors.joining(", "))
-                + (names.size() > STUCK_NAMES_MAX ? " and others" : "");
+        String text =
+                names.stream().limit(STUCK_NAMES_MAX).map(Object::toString).collect(Collectors.joining(", "))
+                        + (names.size() > STUCK_NAMES_MAX ? " and others" : "");
         standby.updateStore(() -> Map.of(PartialCheckpoint.STUCK, text));
         List<String> problems = new ArrayList<>(completed
                 .map(base -> storeAndCleanUp(partial.get(), base, text))
