@@ -160,7 +160,7 @@ final class NodeWiring {
         this.openLogs = new OpenLogs(
                 Optional.of(resources.redoLog),
                 Optional.of(resources.replicaTable),
-                member -> resources.dataDirectory.ownerOf(member.group()),
+                member -> resources.dataDirectory.logIdentityOf(member.group()),
                 new ReadAheadCache(ReadAheadCache.SLOTS));
         this.orphans =
                 new OrphanedReplicaCleaner(resources.dataDirectory.path(), settings.brokerId(), metadata, openLogs);
