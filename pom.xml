@@ -27,6 +27,7 @@
     <module>partition</module>
     <module>partition/object-store</module>
     <module>partition/tiering</module>
+    <module>broker/errors</module>
     <module>controller</module>
     <module>broker/node</module>
     <module>broker/schema</module>
@@ -215,6 +216,11 @@
       <dependency>
         <groupId>io.millrace</groupId>
         <artifactId>millrace-schema</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.millrace</groupId>
+        <artifactId>millrace-errors</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -86,8 +86,8 @@ build_broker_and_cli() {
 broker_and_cli_are_current() {
   local module stamp="$MILLRACE_HOME/target/millrace-built" sources=("$MILLRACE_HOME/pom.xml")
   local broker="$MILLRACE_HOME/broker/target/millrace-broker.jar" cli="$MILLRACE_HOME/cli/target/millrace-cli.jar"
-  for module in protocol{/core,} common raft partition/{replica,object-store,tiering} controller \
-    broker/{schema,node,coordinator-messages,coordinator,requests,kafka-messages,server} client/{java,copy} cli; do
+  for module in protocol{/core,} common raft partition{,/object-store,/tiering} controller broker \
+    broker/{errors,schema,node,coordinator-messages,coordinator,requests,kafka-messages} client{,/copy} cli; do
     sources+=("$MILLRACE_HOME/$module/pom.xml" "$MILLRACE_HOME/$module/src/main")
   done
   [ -f "$broker" ] && [ -d "${broker%/*}/lib" ] && [ -f "$cli" ] && [ -d "${cli%/*}/lib" ] || return 1

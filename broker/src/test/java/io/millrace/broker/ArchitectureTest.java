@@ -18,11 +18,12 @@ import com.tngtech.archunit.lang.ArchRule;
 import io.millrace.common.net.PeriodicTask;
 import io.millrace.node.storage.DiskMonitor;
 
-/** Architecture rules for the packages of the modules store, tiering, node, coordinator, api and broker. */
+/** Architecture rules for the modules object-store, tiering, errors, node, coordinator, requests and broker. */
 @AnalyzeClasses(
         packages = {
             "io.millrace.objectstore",
             "io.millrace.tiering",
+            "io.millrace.node.error",
             "io.millrace.node",
             "io.millrace.coordinator",
             "io.millrace.requests",

@@ -1,7 +1,7 @@
 /**
  * The errors that a client can receive, on any protocol. Each is a record in one of the subinterfaces of
- * {@code ApiError}. This package depends on no other part of the broker, so that routers and coordinators can return
- * errors too.
+ * {@code ApiError}. The module is below the controller, the routers and the coordinators, so that the code which
+ * detects a failure creates the error that the listener returns.
  */
 @NullMarked
 package io.millrace.node.error;
