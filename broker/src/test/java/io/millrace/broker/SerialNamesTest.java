@@ -21,23 +21,20 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Pins the manifests of all modules. They are stored and sent, so they may be added, but never changed. */
+/**
+ * Pins the manifests of all modules. They are stored and sent, so they may be added, but never changed. The manifests
+ * of the controller's failures in 3.0.0 are pinned by {@code Release3SerializerTest}.
+ */
 @Tag("slow")
 class SerialNamesTest {
     private static final String MANIFESTS =
             """
             clock.request clock.response controller-reply.broker-id-taken controller-reply.broker-registered
-            controller-reply.changed controller-reply.description controller-reply.invalid-assignment
-            controller-reply.invalid-broker-settings controller-reply.invalid-partitions
-            controller-reply.invalid-replication-factor controller-reply.invalid-request
-            controller-reply.invalid-topic-name controller-reply.invalid-topic-settings
-            controller-reply.leader-not-transferred controller-reply.leader-transferred
-            controller-reply.leaders-planned controller-reply.no-such-request controller-reply.outcome-unknown
-            controller-reply.reassignment-plan controller-reply.rejected
-            controller-reply.replicas-planned controller-reply.topic-altered controller-reply.topic-created
-            controller-reply.topic-deleted controller-reply.topic-exists controller-reply.unavailable
-            controller-reply.unknown-broker controller-reply.unknown-partition controller-reply.unknown-topic
-            controller-reply.voter-change-rejected controller-reply.wrong-cluster
+            controller-reply.changed controller-reply.description controller-reply.failed
+            controller-reply.leader-transferred controller-reply.leaders-planned controller-reply.no-such-request
+            controller-reply.outcome-unknown controller-reply.reassignment-plan controller-reply.replicas-planned
+            controller-reply.topic-altered controller-reply.topic-created controller-reply.topic-deleted
+            controller-reply.unavailable controller-reply.wrong-cluster
             controller.alter-broker-settings controller.alter-topic controller.complete-reassignments
             controller.create-topic controller.delete-topic controller.describe-controller controller.find-request
             controller.reassign-partitions controller.rebalance-leaders controller.rebalance-replicas
@@ -48,8 +45,8 @@ class SerialNamesTest {
             metadata-outcome.no-leader metadata-outcome.outcome-unknown metadata-outcome.overloaded
             metadata-outcome.replica-failed metadata.forwarded-proposal partition.remote-read-failed
             partition.status passivation.reports raft.hard-state
-            controller.change-security controller-reply.security-change-rejected status.request status.response
-            controller.on-behalf-of controller-reply.not-authorized controller.change-role controller.set-offset-gaps
+            controller.change-security status.request status.response
+            controller.on-behalf-of controller.change-role controller.set-offset-gaps
             controller.declare-broker-lost controller.stop-partitions controller.recover-partitions
             recovery.survey recovery.surveyed broker-details.request broker-details.response
             partition.seal partition.fenced partition.producer-state-full owner-usage.report producer-memory.share

@@ -35,6 +35,9 @@ import io.millrace.controller.quorum.MetadataView;
 import io.millrace.controller.quorum.ProposalOutcome;
 import io.millrace.controller.reassignment.AutoChangeScheduler;
 import io.millrace.controller.reassignment.ReplicaBalanceManager;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.RequestError;
 import io.millrace.partition.routing.PeerRouter;
 import java.time.Clock;
 import java.util.Objects;
@@ -365,7 +368,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
             String problem = "The change was not made, because it would break the invariant that " + broken.get()
                     + ". Please report this as a bug";
             getContext().getLog().error("{}", problem);
-            requests.complete(entry, new ControllerReply.Rejected(problem));
+            requests.complete(entry, new ControllerReply.Failed(new ClusterError.ReassignmentRefused(problem)));
         } else {
             current.add(entry.request(), command, after);
             requests.markInFlight(entry, submit.plan());
@@ -378,7 +381,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
         if (request instanceof ControllerCommand.OnBehalfOf client) {
             return confirms.test(client.grant(), metadata.security())
                     ? decide(client.request(), current)
-                    : new ControllerResult.Respond(new ControllerReply.NotAuthorized(client.grant()));
+                    : ControllerResult.failed(client.grant().notAuthorized());
         }
         return request instanceof ControllerCommand.RebalanceReplicas rebalance
                 ? replicaBalance.decide(rebalance.mode(), metadata, current.live(), current.weights())
@@ -501,7 +504,8 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
 
     private Behavior<ControllerCommand> onLoadUpdated(ControllerCommand.UpdateLoad report) {
         if (!leaders.onLoadUpdate(report.update())) {
-            report.replyTo().tell(new ControllerReply.Rejected("an earlier load update is missing"));
+            ApiError error = new RequestError.InvalidRequest("request", "an earlier load update is missing");
+            report.replyTo().tell(new ControllerReply.Failed(error));
         }
         return this;
     }

@@ -24,6 +24,9 @@ import io.millrace.controller.placement.Placement;
 import io.millrace.controller.placement.ReplicaWeights;
 import io.millrace.controller.quorum.QuorumPlanner;
 import io.millrace.controller.reassignment.ReassignmentDecisions;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
 import io.millrace.protocol.TopicName;
 import java.util.List;
 import java.util.Map;
@@ -76,7 +79,7 @@ final class ControllerDecisions {
                             request, proposed.command(), metadata, configuration.activeReplicasMax())
                     .or(() -> validateAllowance(request, proposed.command(), metadata));
             if (problem.isPresent()) {
-                return new Respond(new ControllerReply.InvalidRequest(problem.get()));
+                return invalid("request", problem.get());
             }
         }
         if (request instanceof ControllerCommand.Validatable change
@@ -177,7 +180,7 @@ final class ControllerDecisions {
                 ? Optional.empty()
                 : TopicName.validationErrorForCreate(request.name());
         if (problem.isPresent()) {
-            return new Respond(new ControllerReply.InvalidTopicName(request.name(), problem.get()));
+            return ControllerResult.failed(new TopicError.InvalidTopicName(request.name(), problem.get()));
         }
         List<List<Integer>> assignment = request.assignment();
         int partitions = request.partitions() == 0 ? assignment.size() : request.partitions();
@@ -185,7 +188,7 @@ final class ControllerDecisions {
             partitions = CoordinatorCount.ofNewTopic(request.name(), configuration.coordinators(), metadata);
         }
         if (partitions < 1 || partitions > partitionsPerTopicMax) {
-            return new Respond(new ControllerReply.InvalidPartitions(partitions, partitionsPerTopicMax));
+            return ControllerResult.failed(new TopicError.InvalidPartitions(partitions, partitionsPerTopicMax));
         }
         NavigableMap<String, String> settings = TopicSetting.CATALOG.canonical(request.settings());
         try {
@@ -193,26 +196,26 @@ final class ControllerDecisions {
             tieringRules(metadata, live)
                     .checkCreate(metadata.inheritedSettings().applyTo(request.name(), settings));
         } catch (IllegalArgumentException e) {
-            return new Respond(new ControllerReply.InvalidTopicSettings(String.valueOf(e.getMessage())));
+            return invalid("settings", String.valueOf(e.getMessage()));
         }
         if (metadata.topics().containsKey(request.name())) {
-            return new Respond(new ControllerReply.TopicExists(request.name()));
+            return ControllerResult.failed(new TopicError.TopicAlreadyExists(request.name()));
         }
 
         int allowed = request.allowance().remainingFor(request.name(), metadata);
         if (partitions > allowed) {
-            return new Respond(new ControllerReply.InvalidPartitions(partitions, allowed));
+            return ControllerResult.failed(new TopicError.InvalidPartitions(partitions, allowed));
         }
         int defaultFactor = assignment.isEmpty()
                 ? Math.min(DEFAULT_REPLICATION_FACTOR, metadata.activeBrokers().size())
                 : assignment.get(0).size();
         int replicationFactor = request.replicationFactor() == 0 ? defaultFactor : request.replicationFactor();
-        Optional<ControllerReply> rejection = assignment.isEmpty()
+        Optional<ControllerResult> rejection = assignment.isEmpty()
                 ? validateReplicationFactor(replicationFactor, metadata, live)
                 : ManualAssignmentValidator.validate(assignment, 0, partitions, replicationFactor, metadata, live)
-                        .map(ControllerReply.InvalidAssignment::new);
+                        .map(flaw -> invalid("assignment", flaw));
         if (rejection.isPresent()) {
-            return new Respond(rejection.get());
+            return rejection.get();
         }
 
         return new Submit(new MetadataCommand.CreateTopic(
@@ -241,15 +244,15 @@ final class ControllerDecisions {
         return new TieringRules(withoutStore, configuration.topicSettingDefaults());
     }
 
-    private static Optional<ControllerReply> validateReplicationFactor(
+    private static Optional<ControllerResult> validateReplicationFactor(
             int replicationFactor, ClusterMetadata metadata, LiveBrokers live) {
         int brokers = metadata.activeBrokers().size();
         if (replicationFactor < 0 || (brokers > 0 && replicationFactor > brokers)) {
-            return Optional.of(new ControllerReply.InvalidReplicationFactor(replicationFactor, brokers));
+            return Optional.of(ControllerResult.failed(TopicError.ofReplicationFactor(replicationFactor, brokers)));
         }
         return candidates(metadata, live, replicationFactor).size() < Math.max(1, replicationFactor)
-                ? Optional.of(new ControllerReply.Unavailable(
-                        "too many brokers are unreachable or draining for a majority of the new replicas"))
+                ? Optional.of(new Respond(new ControllerReply.Unavailable(
+                        "too many brokers are unreachable or draining for a majority of the new replicas")))
                 : Optional.empty();
     }
 
@@ -295,7 +298,7 @@ final class ControllerDecisions {
             Supplier<ReplicaWeights> weights) {
         Optional<TopicMetadata> found = metadata.topic(request.name());
         if (found.isEmpty()) {
-            return new Respond(new ControllerReply.UnknownTopic(request.name()));
+            return ControllerResult.failed(new TopicError.UnknownTopic(request.name()));
         }
         TopicMetadata topic = found.get();
         NavigableMap<String, String> settings;
@@ -307,29 +310,31 @@ final class ControllerDecisions {
             tieringRules(metadata, live)
                     .checkAlter(topic, metadata.inheritedSettings().applyTo(topic.name(), settings));
         } catch (IllegalArgumentException e) {
-            return new Respond(new ControllerReply.InvalidTopicSettings(String.valueOf(e.getMessage())));
+            return invalid("settings", String.valueOf(e.getMessage()));
         }
         int partitions = request.partitions() == 0 ? topic.partitionCount() : request.partitions();
         if (partitions < 0 || partitions > partitionsPerTopicMax) {
-            return new Respond(new ControllerReply.InvalidPartitions(partitions, partitionsPerTopicMax));
+            return ControllerResult.failed(new TopicError.InvalidPartitions(partitions, partitionsPerTopicMax));
         }
         int added = partitions - topic.partitionCount();
         if (added > 0 && topic.hasInternalName()) {
-            return new Respond(new ControllerReply.InvalidRequest(
-                    "the partition count of the internal topic " + topic.name() + " cannot change"));
+            return invalid("request", "the partition count of the internal topic " + topic.name() + " cannot change");
         }
         if (added < 0 && !request.assignment().isEmpty()) {
-            return new Respond(new ControllerReply.InvalidAssignment(
+            return invalid(
+                    "assignment",
                     "an assignment applies only to new partitions, which start at " + topic.partitionCount()
-                            + "; reassign existing partitions instead"));
+                            + "; reassign existing partitions instead");
         }
         if (added < 0) {
-            return new Respond(new ControllerReply.InvalidRequest("topic " + topic.name() + " has "
-                    + topic.partitionCount() + " partitions and cannot be reduced to " + partitions));
+            return invalid(
+                    "request",
+                    "topic " + topic.name() + " has " + topic.partitionCount() + " partitions and cannot be reduced to "
+                            + partitions);
         }
         int allowed = request.allowance().remainingFor(request.name(), metadata);
         if (added > 0 && partitions > allowed) {
-            return new Respond(new ControllerReply.InvalidPartitions(partitions, allowed));
+            return ControllerResult.failed(new TopicError.InvalidPartitions(partitions, allowed));
         }
         int replicationFactor = topic.targetReplicationFactor();
 
@@ -340,7 +345,7 @@ final class ControllerDecisions {
                 : ManualAssignmentValidator.validate(
                         assignment, topic.partitionCount(), added, replicationFactor, metadata, live);
         if (problem.isPresent()) {
-            return new Respond(new ControllerReply.InvalidAssignment(problem.get()));
+            return invalid("assignment", problem.get());
         }
         String newOwner = request.allowance().newOwnerOf(topic, added > 0);
         if (added == 0 && newOwner.isEmpty() && settings.equals(topic.settings())) {
@@ -348,7 +353,7 @@ final class ControllerDecisions {
         }
         NavigableSet<Integer> candidates = candidates(metadata, live, replicationFactor);
         if (added > 0 && assignment.isEmpty() && candidates.size() < replicationFactor) {
-            return new Respond(new ControllerReply.InvalidReplicationFactor(replicationFactor, candidates.size()));
+            return ControllerResult.failed(TopicError.ofReplicationFactor(replicationFactor, candidates.size()));
         }
         return new Submit(new MetadataCommand.AlterTopic(
                 metadata.controllerEpoch(),
@@ -367,7 +372,7 @@ final class ControllerDecisions {
         Optional<TopicMetadata> topic =
                 metadata.topic(request.name()).filter(found -> request.idMax() == 0 || found.id() <= request.idMax());
         if (topic.isEmpty()) {
-            return new Respond(new ControllerReply.UnknownTopic(request.name()));
+            return ControllerResult.failed(new TopicError.UnknownTopic(request.name()));
         }
         return new Submit(new MetadataCommand.DeleteTopic(
                 metadata.controllerEpoch(), request.name(), topic.get().id()));
@@ -389,7 +394,7 @@ final class ControllerDecisions {
         Optional<String> problem =
                 broker.problem().or(() -> broker.featureLevels().conflictWith(level));
         if (problem.isPresent()) {
-            return new Respond(new ControllerReply.InvalidRequest(problem.get()));
+            return invalid("request", problem.get());
         }
         String clusterId = metadata.clusterId().orElseThrow();
         if (request.clusterId().isPresent() && !request.clusterId().get().equals(clusterId)) {
@@ -407,10 +412,13 @@ final class ControllerDecisions {
             if (request.registeredBefore()) {
                 // This directory was replaced by a newer one, so it lacks votes and entries that this broker id has
                 // acknowledged since. An empty directory is safe, because its replicas start without a vote.
-                return new Respond(new ControllerReply.InvalidRequest("broker " + broker.brokerId()
-                        + " is registered with data directory "
-                        + registered.get().directoryId() + " but started with an older one, " + broker.directoryId()
-                        + "; restore the registered directory or start with an empty one"));
+                return invalid(
+                        "request",
+                        "broker " + broker.brokerId()
+                                + " is registered with data directory "
+                                + registered.get().directoryId() + " but started with an older one, "
+                                + broker.directoryId()
+                                + "; restore the registered directory or start with an empty one");
             }
         }
         if (registered.equals(Optional.of(broker))) {
@@ -429,12 +437,12 @@ final class ControllerDecisions {
     private static ControllerResult declareLost(int brokerId, ClusterMetadata metadata, LiveBrokers live) {
         BrokerRegistration broker = metadata.brokers().get(brokerId);
         if (broker == null) {
-            return new Respond(new ControllerReply.UnknownBroker(brokerId));
+            return ControllerResult.failed(new ClusterError.UnknownBroker(brokerId));
         } else if (broker.declaredLost()) {
             return new Respond(new ControllerReply.Changed(0, metadata.appliedIndex()));
         } else if (live.contains(brokerId)) {
-            return new Respond(new ControllerReply.InvalidRequest(
-                    "broker " + brokerId + " is running, so it cannot be declared lost; stop it first"));
+            return invalid(
+                    "request", "broker " + brokerId + " is running, so it cannot be declared lost; stop it first");
         }
         return new Submit(new MetadataCommand.RegisterBroker(
                 metadata.controllerEpoch(), metadata.clusterId(), Optional.of(broker.directoryId()), broker.asLost()));
@@ -443,7 +451,7 @@ final class ControllerDecisions {
     /** A broker of an earlier release could not even decode these commands, so they must not reach the log. */
     private static ControllerResult submitIfSupported(MetadataCommand recovery, ClusterMetadata metadata) {
         return FeatureRange.refusalOfRecovery(metadata.featureLevel())
-                .<ControllerResult>map(problem -> new Respond(new ControllerReply.InvalidRequest(problem)))
+                .<ControllerResult>map(problem -> invalid("request", problem))
                 .orElseGet(() -> new Submit(recovery));
     }
 
@@ -451,14 +459,14 @@ final class ControllerDecisions {
             ControllerCommand.AlterBrokerSettings request, ClusterMetadata metadata) {
         OptionalInt broker = request.brokerId();
         if (broker.isPresent() && metadata.broker(broker.getAsInt()).isEmpty()) {
-            return new Respond(new ControllerReply.UnknownBroker(broker.getAsInt()));
+            return ControllerResult.failed(new ClusterError.UnknownBroker(broker.getAsInt()));
         }
         DynamicSettings before = metadata.brokerSettings();
         NavigableMap<String, String> overrides;
         try {
             overrides = DynamicSettings.altered(before.overridesOf(broker), request.settings(), request.reset());
         } catch (IllegalArgumentException e) {
-            return new Respond(new ControllerReply.InvalidBrokerSettings(String.valueOf(e.getMessage())));
+            return invalid("settings", String.valueOf(e.getMessage()));
         }
         DynamicSettings after = before.with(broker, overrides);
         Optional<String> problem = Stream.concat(request.settings().keySet().stream(), request.reset().stream())
@@ -471,7 +479,7 @@ final class ControllerDecisions {
                         .flatMap(settings -> configuration.validate(settings).stream())
                         .findFirst());
         if (problem.isPresent()) {
-            return new Respond(new ControllerReply.InvalidBrokerSettings(problem.get()));
+            return invalid("settings", problem.get());
         }
         return after.equals(before)
                 ? new Respond(new ControllerReply.Changed(0, metadata.appliedIndex()))
@@ -498,6 +506,10 @@ final class ControllerDecisions {
                 : new Submit(new MetadataCommand.CompleteReassignments(metadata.controllerEpoch(), pending));
     }
 
+    private static ControllerResult invalid(String field, String problem) {
+        return ControllerResult.failed(new RequestError.InvalidRequest(field, problem));
+    }
+
     /** Returns the reply for a command that was applied. */
     static ControllerReply replyFor(MetadataResult result, long index) {
         if (result instanceof MetadataResult.TopicCreated created) {
@@ -515,11 +527,8 @@ final class ControllerDecisions {
         if (result instanceof MetadataResult.Changed changed) {
             return new ControllerReply.Changed(changed.count(), index);
         }
-        if (result instanceof MetadataResult.TopicExists exists) {
-            return new ControllerReply.TopicExists(exists.name());
-        }
-        if (result instanceof MetadataResult.UnknownTopic unknown) {
-            return new ControllerReply.UnknownTopic(unknown.name());
+        if (result instanceof MetadataResult.Rejected rejected) {
+            return new ControllerReply.Failed(rejected.error());
         }
         if (result instanceof MetadataResult.WrongCluster wrong) {
             return new ControllerReply.WrongCluster(wrong.expected(), wrong.actual());
@@ -527,12 +536,6 @@ final class ControllerDecisions {
         if (result instanceof MetadataResult.BrokerIdTaken taken) {
             return new ControllerReply.BrokerIdTaken(
                     taken.brokerId(), taken.address().toString());
-        }
-        if (result instanceof MetadataResult.SecurityChangeRejected rejected) {
-            return new ControllerReply.SecurityChangeRejected(rejected.reason());
-        }
-        if (result instanceof MetadataResult.Invalid invalid) {
-            return new ControllerReply.InvalidRequest(invalid.problem());
         }
         if (result instanceof MetadataResult.StaleController stale) {
             return new ControllerReply.Unavailable("superseded by the controller of epoch " + stale.currentEpoch());

@@ -21,7 +21,6 @@ final class ReplyFormatter {
             return "deleted, id " + deleted.topicId();
         } else if (reply instanceof ControllerReply.BrokerRegistered registered) {
             return "registered in cluster " + registered.clusterId();
-
         } else if (reply instanceof ControllerReply.Changed changed) {
             return "done, " + changed.count() + " changed";
         } else if (reply instanceof ControllerReply.Plan plan) {
@@ -38,50 +37,12 @@ final class ReplyFormatter {
             return "outcome unknown";
         } else if (reply instanceof ControllerReply.NoSuchRequest) {
             return "no such request is pending";
-        }
-        return "rejected: " + rejectionReason(reply);
-    }
-
-    private static String rejectionReason(ControllerReply reply) {
-        if (reply instanceof ControllerReply.Rejected r) {
-            return r.problem();
-        } else if (reply instanceof ControllerReply.NotAuthorized r) {
-            return r.grant().principal() + " is no longer authorized";
-        } else if (reply instanceof ControllerReply.VoterChangeRejected r) {
-            return r.problem();
-        } else if (reply instanceof ControllerReply.SecurityChangeRejected r) {
-            return r.reason().text();
-        } else if (reply instanceof ControllerReply.LeaderNotTransferred r) {
-            return "cannot transfer leadership of " + r.topic() + "-" + r.partition() + " to broker " + r.brokerId()
-                    + ": " + r.reason().text();
-        } else if (reply instanceof ControllerReply.InvalidTopicName r) {
-            return "the name '" + r.name() + "' " + r.problem();
-        } else if (reply instanceof ControllerReply.InvalidPartitions r) {
-            return "invalid partition count " + r.partitions() + "; the limit is " + r.limit();
-        } else if (reply instanceof ControllerReply.InvalidReplicationFactor r) {
-            return "invalid replication factor " + r.replicationFactor() + "; " + r.brokers()
-                    + " brokers are available";
-        } else if (reply instanceof ControllerReply.InvalidTopicSettings r) {
-            return r.problem();
-        } else if (reply instanceof ControllerReply.InvalidAssignment r) {
-            return r.problem();
-        } else if (reply instanceof ControllerReply.InvalidBrokerSettings r) {
-            return r.problem();
-        } else if (reply instanceof ControllerReply.InvalidRequest r) {
-            return r.problem();
-        } else if (reply instanceof ControllerReply.TopicExists r) {
-            return "topic " + r.name() + " already exists";
-        } else if (reply instanceof ControllerReply.UnknownTopic r) {
-            return "unknown topic " + r.name();
-        } else if (reply instanceof ControllerReply.UnknownPartition r) {
-            return "unknown partition " + r.topic() + "-" + r.partition() + "; the topic has " + r.partitions()
-                    + " partitions";
-        } else if (reply instanceof ControllerReply.UnknownBroker r) {
-            return "unknown broker " + r.brokerId();
-        } else if (reply instanceof ControllerReply.WrongCluster r) {
-            return "this is cluster " + r.expected() + ", not " + r.actual();
-        } else if (reply instanceof ControllerReply.BrokerIdTaken r) {
-            return "broker id " + r.brokerId() + " is in use at " + r.address();
+        } else if (reply instanceof ControllerReply.Failed failed) {
+            return "rejected: " + failed.error().describe().message();
+        } else if (reply instanceof ControllerReply.WrongCluster wrong) {
+            return "rejected: this is cluster " + wrong.expected() + ", not " + wrong.actual();
+        } else if (reply instanceof ControllerReply.BrokerIdTaken taken) {
+            return "rejected: broker id " + taken.brokerId() + " is in use at " + taken.address();
         }
         throw new IllegalStateException("Unhandled reply: " + reply);
     }

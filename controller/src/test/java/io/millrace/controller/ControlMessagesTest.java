@@ -25,14 +25,13 @@ import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.metadata.Reassignment;
 import io.millrace.controller.metadata.ReassignmentCause;
-import io.millrace.controller.metadata.SecurityRejection;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.PlannedReassignment;
 import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.controller.quorum.MetadataCodec;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.ProposalOutcome;
-import io.millrace.partition.replica.api.TransferFailure;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
@@ -153,7 +152,7 @@ class ControlMessagesTest {
     static Stream<ControllerReply> replies() {
         return Stream.of(
                 new ControllerReply.NoSuchRequest(),
-                new ControllerReply.NotAuthorized(GRANT),
+                new ControllerReply.Failed(GRANT.notAuthorized()), // Release3SerializerTest has the other errors
                 new ControllerReply.TopicCreated(TOPIC, 9),
                 new ControllerReply.TopicAltered(
                         new TopicMetadata(
@@ -188,11 +187,6 @@ class ControlMessagesTest {
                         new TreeMap<>(Map.of(1, new ReplicaBalancer.Share(1, 1, 9, 99, 2))),
                         new TreeMap<>(Map.of(1, new ReplicaBalancer.Share(0, 0, 0, 0, 0))),
                         9),
-                new ControllerReply.UnknownPartition("orders", 3, 2),
-                new ControllerReply.UnknownBroker(9),
-                new ControllerReply.Rejected("no"),
-                new ControllerReply.SecurityChangeRejected(SecurityRejection.LAST_SUPER_USER),
-                new ControllerReply.VoterChangeRejected("no"),
                 new ControllerReply.Description(
                         1,
                         "ACTIVE",
@@ -218,17 +212,6 @@ class ControlMessagesTest {
                         true,
                         false,
                         9),
-                new ControllerReply.LeaderNotTransferred("orders", 3, 2, TransferFailure.BEHIND),
-                new ControllerReply.UnknownPartition("orders", 9, 3),
-                new ControllerReply.InvalidTopicName("a/b", "no slash"),
-                new ControllerReply.InvalidPartitions(0, 10_000),
-                new ControllerReply.InvalidReplicationFactor(5, 3),
-                new ControllerReply.InvalidTopicSettings("no"),
-                new ControllerReply.InvalidAssignment("no"),
-                new ControllerReply.InvalidBrokerSettings("no"),
-                new ControllerReply.InvalidRequest("no"),
-                new ControllerReply.TopicExists("orders"),
-                new ControllerReply.UnknownTopic("orders"),
                 new ControllerReply.WrongCluster("c", "d"),
                 new ControllerReply.BrokerIdTaken(1, "h:1"),
                 new ControllerReply.Unavailable("later"),
@@ -244,13 +227,10 @@ class ControlMessagesTest {
                 new MetadataResult.TopicDeleted("orders", 7),
                 new MetadataResult.ProducerIdsAllocated(9_000, 1_000),
                 new MetadataResult.Changed(3),
-                new MetadataResult.SecurityChangeRejected(SecurityRejection.USER_EXISTS),
                 new MetadataResult.StaleController(4),
-                new MetadataResult.TopicExists("orders"),
-                new MetadataResult.UnknownTopic("orders"),
                 new MetadataResult.WrongCluster("c", "d"),
                 new MetadataResult.BrokerIdTaken(1, new Endpoint("h", 1)),
-                new MetadataResult.Invalid("no"));
+                new MetadataResult.Rejected(new RequestError.InvalidRequest("request", "no")));
     }
 
     static Stream<JacksonSerializable> outcomes() {

@@ -22,10 +22,12 @@ import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.ListEdits;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
-import io.millrace.controller.metadata.SecurityRejection;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.ReplicaWeights;
 import io.millrace.controller.quorum.MetadataCodec;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
 import io.millrace.protocol.TopicName;
 import java.util.Collections;
 import java.util.List;
@@ -83,7 +85,7 @@ class ControllerDecisionsTest {
         assertThat(createdPartitions(metadata, TopicName.SCHEDULER, 8)).isEqualTo(3);
         var grow = TestCommands.alterTopic(payloads, Map.of(), List.of(), 4, List.of(), 1, REPLY_TO);
         assertThat(replyOf(decisions.decide(grow, metadata, live(1), () -> ReplicaWeights.UNIFORM)))
-                .isInstanceOf(ControllerReply.InvalidRequest.class);
+                .satisfies(Failures.invalid("request"));
     }
 
     private int createdPartitions(ClusterMetadata metadata, String name, int requested) {
@@ -145,8 +147,8 @@ class ControllerDecisionsTest {
     @Test
     void invalidSettingIsRejectedByName() {
         assertThat(replyOf(createWith(Map.of("flush.interval.ms", "50"))))
-                .isEqualTo(new ControllerReply.InvalidTopicSettings(
-                        "flush.interval.ms applies only to flush.policy interval, not commit"));
+                .isEqualTo(new ControllerReply.Failed(new RequestError.InvalidRequest(
+                        "settings", "flush.interval.ms applies only to flush.policy interval, not commit")));
     }
 
     @Test
@@ -176,24 +178,28 @@ class ControllerDecisionsTest {
     void invalidBrokerSettingsAreRejected() {
         ClusterMetadata metadata = cluster(1, 2);
         assertThat(replyOf(configure(metadata, OptionalInt.of(9), Map.of("a", "1"), List.of())))
-                .isEqualTo(new ControllerReply.UnknownBroker(9));
+                .isEqualTo(new ControllerReply.Failed(new ClusterError.UnknownBroker(9)));
         assertThat(replyOf(configure(metadata, OptionalInt.of(2), Map.of("a", "bad"), List.of())))
-                .isEqualTo(new ControllerReply.InvalidBrokerSettings("{a=bad} is bad"));
+                .isEqualTo(new ControllerReply.Failed(new RequestError.InvalidRequest("settings", "{a=bad} is bad")));
         assertThat(replyOf(configure(metadata, OptionalInt.empty(), Map.of("fixed", "1"), List.of())))
-                .isEqualTo(new ControllerReply.InvalidBrokerSettings("fixed needs a restart"));
+                .isEqualTo(new ControllerReply.Failed(
+                        new RequestError.InvalidRequest("settings", "fixed needs a restart")));
         assertThat(replyOf(configure(metadata, OptionalInt.empty(), Map.of(), List.of("fixed"))))
-                .isEqualTo(new ControllerReply.InvalidBrokerSettings("fixed needs a restart"));
+                .isEqualTo(new ControllerReply.Failed(
+                        new RequestError.InvalidRequest("settings", "fixed needs a restart")));
         assertThat(replyOf(configure(metadata, OptionalInt.empty(), Map.of("a", "1"), List.of("a"))))
-                .isEqualTo(new ControllerReply.InvalidBrokerSettings("a cannot be both set and reset"));
+                .isEqualTo(new ControllerReply.Failed(
+                        new RequestError.InvalidRequest("settings", "a cannot be both set and reset")));
     }
 
     @Test
     void controllerSettingsCanOnlyBeSetForAllBrokers() {
         ClusterMetadata metadata = cluster(1, 2);
         assertThat(replyOf(configure(metadata, OptionalInt.of(2), Map.of("of-controller", "1"), List.of())))
-                .isEqualTo(new ControllerReply.InvalidBrokerSettings(
+                .isEqualTo(new ControllerReply.Failed(new RequestError.InvalidRequest(
+                        "settings",
                         "of-controller is a controller setting, and any broker can become the controller; "
-                                + "set it for all brokers"));
+                                + "set it for all brokers")));
         assertThat(configure(metadata, OptionalInt.empty(), Map.of("of-controller", "1"), List.of()))
                 .isInstanceOf(ControllerResult.Submit.class);
     }
@@ -280,26 +286,25 @@ class ControllerDecisionsTest {
 
     @Test
     void invalidAlterationIsRejected() {
-        assertThat(replyOf(alter(Map.of("retention", "5"), List.of(), 0)))
-                .isInstanceOf(ControllerReply.InvalidTopicSettings.class);
+        assertThat(replyOf(alter(Map.of("retention", "5"), List.of(), 0))).satisfies(Failures.invalid("settings"));
         assertThat(replyOf(alter(Map.of(), List.of(), 1)))
-                .isEqualTo(
-                        new ControllerReply.InvalidRequest("topic orders has 2 partitions and cannot be reduced to 1"));
+                .isEqualTo(new ControllerReply.Failed(new RequestError.InvalidRequest(
+                        "request", "topic orders has 2 partitions and cannot be reduced to 1")));
         assertThat(replyOf(alter(Map.of(), List.of(), LIMIT + 1)))
-                .isEqualTo(new ControllerReply.InvalidPartitions(LIMIT + 1, LIMIT));
-        assertThat(replyOf(alter(Map.of(), List.of(), -1))).isInstanceOf(ControllerReply.InvalidPartitions.class);
+                .isEqualTo(new ControllerReply.Failed(new TopicError.InvalidPartitions(LIMIT + 1, LIMIT)));
+        assertThat(replyOf(alter(Map.of(), List.of(), -1))).satisfies(Failures.of(TopicError.InvalidPartitions.class));
         assertThat(replyOf(decisions.decide(
                         TestCommands.alterTopic("orders", Map.of(), List.of(), 3, List.of(), 1, REPLY_TO),
                         ordersOnTwo(),
                         LiveBrokers.NONE,
                         () -> ReplicaWeights.UNIFORM)))
-                .isEqualTo(new ControllerReply.InvalidReplicationFactor(1, 0));
+                .isEqualTo(new ControllerReply.Failed(new TopicError.TooFewBrokers(1, 0)));
         assertThat(replyOf(decisions.decide(
                         TestCommands.alterTopic("none", Map.of(), List.of(), 3, List.of(), 1, REPLY_TO),
                         ordersOnTwo(),
                         live(1),
                         () -> ReplicaWeights.UNIFORM)))
-                .isEqualTo(new ControllerReply.UnknownTopic("none"));
+                .isEqualTo(new ControllerReply.Failed(new TopicError.UnknownTopic("none")));
     }
 
     private static final long TOPIC_ID = 4;
@@ -329,7 +334,7 @@ class ControllerDecisionsTest {
     @ValueSource(strings = {"", "a/b", ".", "..", "__metadata", "ü", "a b"})
     void invalidTopicNameIsRejected(String name) {
         assertThat(replyOf(create(cluster(1), live(1), name, 1, 1)))
-                .isInstanceOf(ControllerReply.InvalidTopicName.class);
+                .satisfies(Failures.of(TopicError.InvalidTopicName.class));
     }
 
     @Test
@@ -340,21 +345,21 @@ class ControllerDecisionsTest {
     @Test
     void nameOf300CharactersIsRejected() {
         assertThat(replyOf(create(cluster(1), live(1), "x".repeat(300), 1, 1)))
-                .isInstanceOf(ControllerReply.InvalidTopicName.class);
+                .satisfies(Failures.of(TopicError.InvalidTopicName.class));
     }
 
     @ParameterizedTest
     @ValueSource(ints = {Integer.MIN_VALUE, -1, 0, LIMIT + 1, Integer.MAX_VALUE})
     void partitionCountOutsideTheLimitsIsRejected(int partitions) {
         assertThat(replyOf(create(cluster(1), live(1), "orders", partitions, 1)))
-                .isEqualTo(new ControllerReply.InvalidPartitions(partitions, LIMIT));
+                .isEqualTo(new ControllerReply.Failed(new TopicError.InvalidPartitions(partitions, LIMIT)));
     }
 
     @ParameterizedTest
     @ValueSource(ints = {Integer.MIN_VALUE, -1, 4, Integer.MAX_VALUE})
     void replicationFactorAboveTheBrokerCountIsRejected(int replicationFactor) {
         assertThat(replyOf(create(cluster(1, 2, 3), live(1, 2), "orders", 1, replicationFactor)))
-                .isEqualTo(new ControllerReply.InvalidReplicationFactor(replicationFactor, 3));
+                .isEqualTo(new ControllerReply.Failed(TopicError.ofReplicationFactor(replicationFactor, 3)));
     }
 
     @Test
@@ -381,7 +386,7 @@ class ControllerDecisionsTest {
     @Test
     void existingTopicIsNotCreatedAgain() {
         assertThat(replyOf(create(withOrders(), live(1), "orders", 1, 1)))
-                .isEqualTo(new ControllerReply.TopicExists("orders"));
+                .isEqualTo(new ControllerReply.Failed(new TopicError.TopicAlreadyExists("orders")));
     }
 
     @Test
@@ -394,7 +399,7 @@ class ControllerDecisionsTest {
         ClusterMetadata expanded = apply(withOrders(), MetadataCodec.decode(MetadataCodec.encode(submit.command())));
         var create = new ControllerCommand.CreateTopic("new", 3, 0, List.of(), Map.of(), eve, false, 1, REPLY_TO);
         assertThat(replyOf(decisions.decide(create, expanded, live(1), () -> ReplicaWeights.UNIFORM)))
-                .isEqualTo(new ControllerReply.InvalidPartitions(3, 2));
+                .isEqualTo(new ControllerReply.Failed(new TopicError.InvalidPartitions(3, 2)));
     }
 
     @Test
@@ -488,7 +493,7 @@ class ControllerDecisionsTest {
                         withOrders(),
                         live(1),
                         () -> ReplicaWeights.UNIFORM)))
-                .isEqualTo(new ControllerReply.UnknownTopic("orders"));
+                .isEqualTo(new ControllerReply.Failed(new TopicError.UnknownTopic("orders")));
     }
 
     @Test
@@ -498,7 +503,7 @@ class ControllerDecisionsTest {
                         cluster(1),
                         live(1),
                         () -> ReplicaWeights.UNIFORM)))
-                .isEqualTo(new ControllerReply.UnknownTopic("orders"));
+                .isEqualTo(new ControllerReply.Failed(new TopicError.UnknownTopic("orders")));
     }
 
     // Brokers
@@ -557,7 +562,7 @@ class ControllerDecisionsTest {
     @Test
     void brokerWithAReplacedDataDirectoryIsRejected() {
         assertThat(replyOf(register(withOrders(), live(1), Optional.of("c"), broker(1, "older"))))
-                .isInstanceOfSatisfying(ControllerReply.InvalidRequest.class, rejected -> assertThat(rejected.problem())
+                .satisfies(reply -> assertThat(Failures.problemOf(reply, "request"))
                         .contains("directory-1", "older", "restore the registered directory"));
     }
 
@@ -587,7 +592,7 @@ class ControllerDecisionsTest {
                 new BrokerRegistration(1, "d", new Endpoint("", 9092), new Endpoint("h", 1), Optional.empty());
 
         assertThat(replyOf(register(cluster(), live(1), Optional.empty(), nowhere)))
-                .isInstanceOf(ControllerReply.InvalidRequest.class);
+                .satisfies(Failures.invalid("request"));
     }
 
     // Results
@@ -605,17 +610,14 @@ class ControllerDecisionsTest {
                                 new TopicMetadata("orders", 7, Samples.TOPIC_UUID, 1, List.of(List.of(2)))),
                         new ControllerReply.TopicAltered(
                                 new TopicMetadata("orders", 7, Samples.TOPIC_UUID, 1, List.of(List.of(2))), 7)),
-                Map.entry(new MetadataResult.TopicExists("orders"), new ControllerReply.TopicExists("orders")),
-                Map.entry(new MetadataResult.UnknownTopic("orders"), new ControllerReply.UnknownTopic("orders")),
+                Map.entry(
+                        new MetadataResult.Rejected(new TopicError.TopicAlreadyExists("orders")),
+                        new ControllerReply.Failed(new TopicError.TopicAlreadyExists("orders"))),
                 Map.entry(new MetadataResult.WrongCluster("c", "d"), new ControllerReply.WrongCluster("c", "d")),
                 Map.entry(
                         new MetadataResult.BrokerIdTaken(1, new Endpoint("h", 2)),
                         new ControllerReply.BrokerIdTaken(1, "h:2")),
                 Map.entry(new MetadataResult.Changed(2), new ControllerReply.Changed(2, 7)),
-                Map.entry(
-                        new MetadataResult.SecurityChangeRejected(SecurityRejection.LAST_SUPER_USER),
-                        new ControllerReply.SecurityChangeRejected(SecurityRejection.LAST_SUPER_USER)),
-                Map.entry(new MetadataResult.Invalid("no"), new ControllerReply.InvalidRequest("no")),
                 Map.entry(
                         new MetadataResult.StaleController(9),
                         new ControllerReply.Unavailable("superseded by the controller of epoch 9")));

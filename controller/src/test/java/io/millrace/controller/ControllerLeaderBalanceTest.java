@@ -25,6 +25,9 @@ import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.controller.quorum.ProposalOutcome;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
 import io.millrace.partition.replica.api.PartitionCommand.TransferLeadership;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.TransferFailure;
@@ -285,7 +288,7 @@ class ControllerLeaderBalanceTest {
     void newControllerAsksForACompleteLoadUpdate() {
         LoadUpdate update = new LoadUpdate(7, false, new BrokerLoad(1, false, List.of()), List.of());
         controller.tell(new ControllerCommand.UpdateLoad(update, replies.getRef()));
-        replies.expectMessageClass(ControllerReply.Rejected.class);
+        replies.expectMessageClass(ControllerReply.Failed.class);
     }
 
     // Operator requests
@@ -321,12 +324,15 @@ class ControllerLeaderBalanceTest {
 
     @Test
     void invalidTransferIsRejectedWithItsReason() {
-        assertThat(transfer("nothing", 0, 1)).isEqualTo(new ControllerReply.UnknownTopic("nothing"));
-        assertThat(transfer("orders", 6, 1)).isEqualTo(new ControllerReply.UnknownPartition("orders", 6, 6));
-        assertThat(transfer("orders", 0, 9)).isEqualTo(new ControllerReply.UnknownBroker(9));
+        assertThat(transfer("nothing", 0, 1))
+                .isEqualTo(new ControllerReply.Failed(new TopicError.UnknownTopic("nothing")));
+        assertThat(transfer("orders", 6, 1))
+                .isEqualTo(new ControllerReply.Failed(new TopicError.UnknownPartition("orders", 6, 6)));
+        assertThat(transfer("orders", 0, 9)).isEqualTo(new ControllerReply.Failed(new ClusterError.UnknownBroker(9)));
         controller.tell(new ControllerCommand.TransferLeader("orders", 0, 2, replies.getRef()));
         next().reject(TransferFailure.NOT_A_VOTER);
-        replies.expectMessage(new ControllerReply.LeaderNotTransferred("orders", 0, 2, TransferFailure.NOT_A_VOTER));
+        replies.expectMessage(new ControllerReply.Failed(
+                new ClusterError.LeaderNotTransferred("orders", 0, 2, TransferFailure.NOT_A_VOTER)));
     }
 
     /** This happens for a new topic, whose leader has not heard from all replicas yet. */
@@ -343,7 +349,8 @@ class ControllerLeaderBalanceTest {
         next().reject(TransferFailure.BEHIND);
         awaitRetry().reject(TransferFailure.BEHIND);
         TIME.timePasses(Duration.ofSeconds(10));
-        replies.expectMessage(new ControllerReply.LeaderNotTransferred("orders", 0, 2, TransferFailure.BEHIND));
+        replies.expectMessage(new ControllerReply.Failed(
+                new ClusterError.LeaderNotTransferred("orders", 0, 2, TransferFailure.BEHIND)));
     }
 
     @Test
@@ -351,7 +358,8 @@ class ControllerLeaderBalanceTest {
         controller.tell(new ControllerCommand.TransferLeader("orders", 0, 2, replies.getRef()));
         var unused = next();
         TIME.timePasses(Duration.ofSeconds(10));
-        replies.expectMessage(new ControllerReply.LeaderNotTransferred("orders", 0, 2, TransferFailure.NO_RESPONSE));
+        replies.expectMessage(new ControllerReply.Failed(
+                new RequestError.OutcomeUnknown("orders", OptionalInt.of(0), "the leader did not respond in time")));
     }
 
     @Test

@@ -29,7 +29,10 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.controller.quorum.ProposalOutcome;
+import io.millrace.node.error.SecurityError;
+import io.millrace.node.error.TopicError;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
@@ -174,7 +177,7 @@ class ControllerTest {
         Grant lost = new Grant(user, "10.0.0.1", true, List.of(Operation.CREATE), Resource.topic("orders"));
 
         controller.tell(new ControllerCommand.OnBehalfOf(lost, create));
-        replies.expectMessage(new ControllerReply.NotAuthorized(lost));
+        replies.expectMessage(new ControllerReply.Failed(new SecurityError.NotAuthorized("CREATE", "TOPIC", "orders")));
         metadata.expectNoMessage();
 
         Grant valid = new Grant(user, "10.0.0.1", true, List.of(), Resource.topic("orders"));
@@ -291,7 +294,7 @@ class ControllerTest {
         commit(nextProposal());
 
         replies.expectMessageClass(ControllerReply.TopicCreated.class);
-        replies.expectMessage(new ControllerReply.TopicExists("orders"));
+        replies.expectMessage(new ControllerReply.Failed(new TopicError.TopicAlreadyExists("orders")));
         metadata.expectNoMessage();
     }
 
@@ -347,7 +350,7 @@ class ControllerTest {
                     topic, 2, 1, List.of(), Map.of(), share, false, 10_000, replies.getRef()));
         }
 
-        replies.expectMessage(new ControllerReply.InvalidPartitions(2, 1));
+        replies.expectMessage(new ControllerReply.Failed(new TopicError.InvalidPartitions(2, 1)));
     }
 
     @Test
@@ -440,7 +443,7 @@ class ControllerTest {
         commit(proposal);
         commit(nextClaim());
         create("orders", 10_000);
-        replies.expectMessage(new ControllerReply.TopicExists("orders"));
+        replies.expectMessage(new ControllerReply.Failed(new TopicError.TopicAlreadyExists("orders")));
     }
 
     /** Otherwise a request to add one partition would add one for each attempt. */
@@ -869,7 +872,7 @@ class ControllerTest {
         assertThat(describe().phase()).isEqualTo("CLAIMING");
         activate(1);
         create("a/b", 10_000);
-        replies.expectMessageClass(ControllerReply.InvalidTopicName.class);
+        assertThat(replies.receiveMessage()).satisfies(Failures.of(TopicError.InvalidTopicName.class));
         ControllerReply.Description description = describe();
 
         assertThat(description.epoch()).isEqualTo(1);
@@ -877,7 +880,9 @@ class ControllerTest {
         assertThat(description.since()).contains(NOW);
         assertThat(description.decisions()).hasSize(2);
         assertThat(description.decisions().get(0).request()).contains("create topic a/b");
-        assertThat(description.decisions().get(0).outcome()).contains("rejected: the name 'a/b'");
+        assertThat(description.decisions().get(0).outcome())
+                .isEqualTo(
+                        "rejected: " + TopicName.validationErrorForCreate("a/b").orElseThrow());
         for (int i = 0; i < SETTINGS.decisionLogSize(); i++) {
             create("__millrace" + i, 10_000);
             replies.receiveMessage();

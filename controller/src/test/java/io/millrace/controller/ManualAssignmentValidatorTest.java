@@ -17,6 +17,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.ReplicaWeights;
+import io.millrace.node.error.TopicError;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -51,7 +52,7 @@ class ManualAssignmentValidatorTest {
     }
 
     private static String problem(ControllerResult decision) {
-        return ((ControllerReply.InvalidAssignment) ((ControllerResult.Respond) decision).reply()).problem();
+        return Failures.problemOf(((ControllerResult.Respond) decision).reply(), "assignment");
     }
 
     @Test
@@ -72,10 +73,10 @@ class ManualAssignmentValidatorTest {
         assertThat(problem(create(0, -1, assignment))).isEqualTo("partition 0 has 2 replicas, not -1");
         assertThat(((ControllerResult.Respond) create(0, 0, List.of())).reply())
                 .as("neither a partition count nor an assignment")
-                .isEqualTo(new ControllerReply.InvalidPartitions(0, LIMIT));
+                .isEqualTo(new ControllerReply.Failed(new TopicError.InvalidPartitions(0, LIMIT)));
         List<List<Integer>> tooMany = List.of(List.of(1), List.of(1), List.of(1), List.of(1), List.of(1), List.of(1));
         assertThat(((ControllerResult.Respond) create(0, 0, tooMany)).reply())
-                .isEqualTo(new ControllerReply.InvalidPartitions(6, LIMIT));
+                .isEqualTo(new ControllerReply.Failed(new TopicError.InvalidPartitions(6, LIMIT)));
     }
 
     @Test

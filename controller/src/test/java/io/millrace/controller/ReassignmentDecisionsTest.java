@@ -22,6 +22,8 @@ import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.placement.PlannedReassignment;
 import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.controller.placement.ReplicaWeights;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.TopicError;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -77,7 +79,8 @@ class ReassignmentDecisionsTest {
     }
 
     private static String problem(ControllerResult decision) {
-        return ((ControllerReply.Rejected) replyOf(decision)).problem();
+        return Failures.errorOf(replyOf(decision), ClusterError.ReassignmentRefused.class)
+                .problem();
     }
 
     // Reassignment
@@ -118,13 +121,13 @@ class ReassignmentDecisionsTest {
     @Test
     void unknownTopicPartitionOrBrokerIsRejected() {
         assertThat(replyOf(reassign(metadata, false, to("nothing", 0, 1))))
-                .isEqualTo(new ControllerReply.UnknownTopic("nothing"));
+                .isEqualTo(new ControllerReply.Failed(new TopicError.UnknownTopic("nothing")));
         assertThat(replyOf(reassign(metadata, false, to("orders", 2, 1))))
-                .isEqualTo(new ControllerReply.UnknownPartition("orders", 2, 2));
+                .isEqualTo(new ControllerReply.Failed(new TopicError.UnknownPartition("orders", 2, 2)));
         assertThat(replyOf(reassign(metadata, false, to("orders", -1, 1))))
-                .isEqualTo(new ControllerReply.UnknownPartition("orders", -1, 2));
+                .isEqualTo(new ControllerReply.Failed(new TopicError.UnknownPartition("orders", -1, 2)));
         assertThat(replyOf(reassign(metadata, false, to("orders", 0, 1, 2, 9))))
-                .isEqualTo(new ControllerReply.UnknownBroker(9));
+                .isEqualTo(new ControllerReply.Failed(new ClusterError.UnknownBroker(9)));
     }
 
     @Test
@@ -179,7 +182,7 @@ class ReassignmentDecisionsTest {
     @Test
     void multiPartitionRequestIsAllOrNothing() {
         assertThat(replyOf(reassign(metadata, false, to("orders", 0, 1, 2, 4), to("orders", 1, 9))))
-                .isEqualTo(new ControllerReply.UnknownBroker(9));
+                .isEqualTo(new ControllerReply.Failed(new ClusterError.UnknownBroker(9)));
     }
 
     @Test
@@ -277,15 +280,16 @@ class ReassignmentDecisionsTest {
     @Test
     void replicationFactorOutsideTheAvailableBrokersIsRejected() {
         assertThat(replyOf(resize(metadata, ALL, "orders", 5)))
-                .isEqualTo(new ControllerReply.InvalidReplicationFactor(5, 4));
+                .isEqualTo(new ControllerReply.Failed(new TopicError.TooFewBrokers(5, 4)));
         assertThat(replyOf(resize(metadata, live(1, 2, 3), "orders", 4)))
-                .isEqualTo(new ControllerReply.InvalidReplicationFactor(4, 3));
+                .isEqualTo(new ControllerReply.Failed(new TopicError.TooFewBrokers(4, 3)));
         ClusterMetadata draining = apply(metadata, new MetadataCommand.SetBrokerState(1, 4, BrokerState.DRAINING));
         assertThat(replyOf(resize(draining, ALL, "orders", 4)))
-                .isEqualTo(new ControllerReply.InvalidReplicationFactor(4, 3));
+                .isEqualTo(new ControllerReply.Failed(new TopicError.TooFewBrokers(4, 3)));
         assertThat(replyOf(resize(metadata, ALL, "orders", 0)))
-                .isEqualTo(new ControllerReply.InvalidReplicationFactor(0, 4));
-        assertThat(replyOf(resize(metadata, ALL, "nothing", 1))).isEqualTo(new ControllerReply.UnknownTopic("nothing"));
+                .isEqualTo(new ControllerReply.Failed(new TopicError.InvalidReplicationFactor(0, 4)));
+        assertThat(replyOf(resize(metadata, ALL, "nothing", 1)))
+                .isEqualTo(new ControllerReply.Failed(new TopicError.UnknownTopic("nothing")));
     }
 
     // Draining
@@ -347,8 +351,10 @@ class ReassignmentDecisionsTest {
 
     @Test
     void unknownBrokerCannotBeDrainedOrUnregistered() {
-        assertThat(replyOf(drain(metadata, ALL, 9, false))).isEqualTo(new ControllerReply.UnknownBroker(9));
-        assertThat(replyOf(unregister(metadata, ALL, 9))).isEqualTo(new ControllerReply.UnknownBroker(9));
+        assertThat(replyOf(drain(metadata, ALL, 9, false)))
+                .isEqualTo(new ControllerReply.Failed(new ClusterError.UnknownBroker(9)));
+        assertThat(replyOf(unregister(metadata, ALL, 9)))
+                .isEqualTo(new ControllerReply.Failed(new ClusterError.UnknownBroker(9)));
     }
 
     @Test

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.quorum.ProposalOutcome;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.TopicError;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -26,10 +28,11 @@ class ReplyFormatterTest {
 
     @Test
     void formatsTypicalReplies() {
-        assertThat(ReplyFormatter.format(new ControllerReply.Rejected("broker 4 is draining")))
+        assertThat(ReplyFormatter.format(
+                        new ControllerReply.Failed(new ClusterError.ReassignmentRefused("broker 4 is draining"))))
                 .isEqualTo("rejected: broker 4 is draining");
 
-        assertThat(ReplyFormatter.format(new ControllerReply.UnknownPartition("orders", 9, 3)))
-                .isEqualTo("rejected: unknown partition orders-9; the topic has 3 partitions");
+        assertThat(ReplyFormatter.format(new ControllerReply.Failed(new TopicError.UnknownPartition("orders", 9, 3))))
+                .isEqualTo("rejected: topic 'orders' has partitions 0 to 2, not 9");
     }
 }

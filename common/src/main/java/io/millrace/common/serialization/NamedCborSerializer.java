@@ -5,6 +5,7 @@ import akka.serialization.SerializerWithStringManifest;
 import akka.serialization.jackson.JacksonObjectMapperProvider;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.dataformat.cbor.CBORFactory;
+import com.fasterxml.jackson.dataformat.cbor.CBORGenerator;
 import com.typesafe.config.Config;
 import java.io.IOException;
 import java.io.NotSerializableException;
@@ -20,12 +21,14 @@ import java.util.Optional;
  * <p>Each module lists the top-level classes that are or contain such types in its {@code millrace-akka.conf}, under
  * {@code akka.serialization.millrace-cbor.classes}. Only these types can be serialized or deserialized. The object
  * mapper is Akka's, so {@code akka.serialization.jackson} configures it. Thread-safe.
+ *
+ * <p>A subclass can add the formats of an earlier release. {@code akka.serialization.millrace-cbor.subclass} names it.
  */
-public final class NamedCborSerializer extends SerializerWithStringManifest {
+public class NamedCborSerializer extends SerializerWithStringManifest {
     private static final int IDENTIFIER = 7_202;
     private static final String CLASSES_PATH = "akka.serialization.millrace-cbor.classes";
 
-    private final ObjectMapper mapper;
+    protected final ObjectMapper mapper;
     private final Map<String, Class<?>> typesByName = new HashMap<>();
     private final Map<Class<?>, String> namesByType = new HashMap<>();
 
@@ -83,7 +86,10 @@ public final class NamedCborSerializer extends SerializerWithStringManifest {
     @Override
     public byte[] toBinary(Object message) {
         try {
-            return mapper.writeValueAsBytes(message);
+            // A truncated name in an error can end in half a surrogate pair.
+            return mapper.writer()
+                    .with(CBORGenerator.Feature.LENIENT_UTF_ENCODING)
+                    .writeValueAsBytes(message);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

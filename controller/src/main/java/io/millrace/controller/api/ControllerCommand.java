@@ -29,6 +29,9 @@ import java.util.UUID;
  * A request from any broker to the {@link Controller}. Each gets one {@link ControllerReply} within
  * {@code timeoutMillis} of its arrival. If the controller's broker dies first, there is no reply and the caller must
  * rely on its own timeout.
+ *
+ * <p>Each command names its specific replies. The others are {@link ControllerReply.Failed},
+ * {@link ControllerReply.Unavailable} and, for a {@link Request}, {@link ControllerReply.OutcomeUnknown}.
  */
 public sealed interface ControllerCommand extends JacksonSerializable {
 
@@ -44,7 +47,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
         boolean dryRun();
     }
 
-    /** A client's request. Replies: those of the request, and {@link ControllerReply.NotAuthorized}. */
+    /** A client's request. It fails with {@link Grant#notAuthorized} if the grant no longer holds. */
     @SerialName("controller.on-behalf-of")
     record OnBehalfOf(
             Grant grant,
@@ -64,10 +67,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
     }
 
     /**
-     * Creates a topic. Replies: {@link ControllerReply.TopicCreated}, {@link ControllerReply.InvalidTopicName},
-     * {@link ControllerReply.InvalidPartitions}, {@link ControllerReply.InvalidReplicationFactor},
-     * {@link ControllerReply.InvalidAssignment}, {@link ControllerReply.InvalidTopicSettings},
-     * {@link ControllerReply.TopicExists}, {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     * Creates a topic. Reply: {@link ControllerReply.TopicCreated}.
      *
      * @param partitions 0 to take the count from the assignment
      * @param replicationFactor 0 to take it from the assignment, or without one to use the default, capped at the
@@ -94,11 +94,8 @@ public sealed interface ControllerCommand extends JacksonSerializable {
     }
 
     /**
-     * Changes a topic's settings or adds partitions. Replies: {@link ControllerReply.TopicAltered} (also if nothing
-     * changed), {@link ControllerReply.UnknownTopic}, {@link ControllerReply.InvalidTopicSettings},
-     * {@link ControllerReply.InvalidRequest}, {@link ControllerReply.InvalidPartitions},
-     * {@link ControllerReply.InvalidReplicationFactor}, {@link ControllerReply.InvalidAssignment},
-     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     * Changes a topic's settings or adds partitions. Reply: {@link ControllerReply.TopicAltered} (also if nothing
+     * changed).
      *
      * @param settings the settings to change
      * @param reset the settings to reset to their defaults
@@ -126,8 +123,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
     }
 
     /**
-     * Deletes a topic. Replies: {@link ControllerReply.TopicDeleted}, {@link ControllerReply.UnknownTopic},
-     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     * Deletes a topic. Reply: {@link ControllerReply.TopicDeleted}.
      *
      * @param idMax the highest topic id to delete, which protects a topic recreated under the same name; 0 for any id
      */
@@ -137,9 +133,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
 
     /**
      * Registers a broker. Sent at every start. Replies: {@link ControllerReply.BrokerRegistered},
-     * {@link ControllerReply.InvalidRequest}, {@link ControllerReply.WrongCluster},
-     * {@link ControllerReply.BrokerIdTaken}, {@link ControllerReply.Unavailable},
-     * {@link ControllerReply.OutcomeUnknown}.
+     * {@link ControllerReply.WrongCluster}, {@link ControllerReply.BrokerIdTaken}.
      *
      * @param clusterId the cluster that the broker's data belongs to; empty if it has no data yet
      * @param registeredBefore whether its data directory has been registered before, and so may hold replicas
@@ -155,23 +149,17 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             ActorRef<ControllerReply> replyTo)
             implements Request {}
 
-    /** Reports load changes. The only reply is {@link ControllerReply.Rejected}, which asks for a complete update. */
+    /** Reports load changes. The only reply is {@link ControllerReply.Failed}, which asks for a complete update. */
     @SerialName("controller.update-load")
     record UpdateLoad(LoadUpdate update, ActorRef<ControllerReply> replyTo) implements ControllerCommand {}
 
-    /**
-     * Transfers a partition's leadership to a broker. Replies: {@link ControllerReply.LeaderTransferred},
-     * {@link ControllerReply.LeaderNotTransferred}, {@link ControllerReply.UnknownTopic},
-     * {@link ControllerReply.UnknownPartition}, {@link ControllerReply.UnknownBroker},
-     * {@link ControllerReply.Unavailable}.
-     */
+    /** Transfers a partition's leadership to a broker. Reply: {@link ControllerReply.LeaderTransferred}. */
     @SerialName("controller.transfer-leader")
     record TransferLeader(String topic, int partition, int brokerId, ActorRef<ControllerReply> replyTo)
             implements ControllerCommand {}
 
     /**
-     * Balances leadership across brokers. Replies immediately: {@link ControllerReply.LeadersPlanned},
-     * {@link ControllerReply.Unavailable}.
+     * Balances leadership across brokers. Replies immediately: {@link ControllerReply.LeadersPlanned}.
      *
      * @param dryRun only report the plan
      */
@@ -179,9 +167,8 @@ public sealed interface ControllerCommand extends JacksonSerializable {
     record RebalanceLeaders(boolean dryRun, ActorRef<ControllerReply> replyTo) implements ControllerCommand {}
 
     /**
-     * Balances replicas across brokers with reassignments that continue in the background. Replies:
-     * {@link ControllerReply.ReplicasPlanned}, {@link ControllerReply.Unavailable},
-     * {@link ControllerReply.OutcomeUnknown}.
+     * Balances replicas across brokers with reassignments that continue in the background. Reply:
+     * {@link ControllerReply.ReplicasPlanned}.
      */
     @SerialName("controller.rebalance-replicas")
     record RebalanceReplicas(Mode mode, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {
@@ -195,10 +182,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
     }
 
     /**
-     * Reassigns partitions to other brokers. Replies: {@link ControllerReply.ReassignmentsPlanned},
-     * {@link ControllerReply.UnknownTopic}, {@link ControllerReply.UnknownPartition},
-     * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.Rejected}, {@link ControllerReply.Unavailable},
-     * {@link ControllerReply.OutcomeUnknown}.
+     * Reassigns partitions to other brokers. Reply: {@link ControllerReply.ReassignmentsPlanned}.
      *
      * @param replace whether to replace reassignments in progress that have another target; otherwise the request is
      *     rejected
@@ -219,7 +203,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
 
     /**
      * Changes a topic's replication factor. The controller chooses the brokers. Replies: those of
-     * {@link ReassignPartitions}, and {@link ControllerReply.InvalidReplicationFactor}.
+     * {@link ReassignPartitions}.
      *
      * @param replace whether to replace reassignments in progress that have another target; otherwise the request is
      *     rejected
@@ -243,9 +227,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
     }
 
     /**
-     * Starts or stops draining a broker. Replies: {@link ControllerReply.ReassignmentsPlanned},
-     * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.Rejected}, {@link ControllerReply.Unavailable},
-     * {@link ControllerReply.OutcomeUnknown}.
+     * Starts or stops draining a broker. Reply: {@link ControllerReply.ReassignmentsPlanned}.
      *
      * @param dryRun only report the plan
      */
@@ -254,19 +236,11 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             int brokerId, BrokerState state, boolean dryRun, long timeoutMillis, ActorRef<ControllerReply> replyTo)
             implements Request {}
 
-    /**
-     * Permanently removes a drained and stopped broker. Replies: {@link ControllerReply.Changed},
-     * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.Rejected}, {@link ControllerReply.Unavailable},
-     * {@link ControllerReply.OutcomeUnknown}.
-     */
+    /** Permanently removes a drained and stopped broker. Reply: {@link ControllerReply.Changed}. */
     @SerialName("controller.unregister-broker")
     record UnregisterBroker(int brokerId, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {}
 
-    /**
-     * Declares the data directory of a stopped broker lost. Replies: {@link ControllerReply.Changed},
-     * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.InvalidRequest},
-     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
-     */
+    /** Declares the data directory of a stopped broker lost. Reply: {@link ControllerReply.Changed}. */
     @SerialName("controller.declare-broker-lost")
     record DeclareBrokerLost(int brokerId, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {}
 
@@ -283,10 +257,8 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             implements Request {}
 
     /**
-     * Adds a broker to the metadata voters, or removes it. The reply comes when the new target is committed. Replies:
-     * {@link ControllerReply.Changed}, {@link ControllerReply.UnknownBroker},
-     * {@link ControllerReply.VoterChangeRejected}, {@link ControllerReply.Unavailable},
-     * {@link ControllerReply.OutcomeUnknown}.
+     * Adds a broker to the metadata voters, or removes it. The reply comes when the new target is committed. Reply:
+     * {@link ControllerReply.Changed}.
      *
      * @param voter whether the broker should vote
      */
@@ -294,10 +266,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
     record SetVoter(int brokerId, boolean voter, long timeoutMillis, ActorRef<ControllerReply> replyTo)
             implements Request {}
 
-    /**
-     * Raises the feature level. Replies: {@link ControllerReply.Changed}, {@link ControllerReply.InvalidRequest},
-     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
-     */
+    /** Raises the feature level. Reply: {@link ControllerReply.Changed}. */
     @SerialName("controller.upgrade-features")
     record UpgradeFeatures(int level, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {}
 
@@ -316,9 +285,8 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             implements Request {}
 
     /**
-     * Changes the dynamic settings of one broker or of all brokers. Replies: {@link ControllerReply.Changed} (with the
-     * number of brokers), {@link ControllerReply.UnknownBroker}, {@link ControllerReply.InvalidBrokerSettings},
-     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     * Changes the dynamic settings of one broker or of all brokers. Reply: {@link ControllerReply.Changed} (with the
+     * number of brokers).
      *
      * @param brokerId the broker to change; empty for the cluster-wide defaults
      * @param settings the settings to change, with keys relative to {@code millrace}
@@ -340,9 +308,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
     }
 
     /**
-     * Changes users, ACL rules or quotas. Replies: {@link ControllerReply.Changed},
-     * {@link ControllerReply.SecurityChangeRejected}, {@link ControllerReply.Unavailable},
-     * {@link ControllerReply.OutcomeUnknown}.
+     * Changes users, ACL rules or quotas. Reply: {@link ControllerReply.Changed}.
      *
      * @param id the same for all attempts of a request, which makes retrying safe
      */
@@ -350,10 +316,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
     record ChangeSecurity(UUID id, SecurityChange change, long timeoutMillis, ActorRef<ControllerReply> replyTo)
             implements Request {}
 
-    /**
-     * Reports reassignments that the leaders on a broker have completed. Replies: {@link ControllerReply.Changed},
-     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
-     */
+    /** Reports reassignments that the leaders on a broker have completed. Reply: {@link ControllerReply.Changed}. */
     @SerialName("controller.complete-reassignments")
     record CompleteReassignments(
             List<MetadataCommand.PartitionReassigned> partitions, long timeoutMillis, ActorRef<ControllerReply> replyTo)

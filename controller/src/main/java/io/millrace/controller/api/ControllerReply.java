@@ -4,11 +4,10 @@ import io.millrace.common.serialization.JacksonSerializable;
 import io.millrace.common.serialization.SerialName;
 import io.millrace.controller.Controller;
 import io.millrace.controller.balance.LeaderMove;
-import io.millrace.controller.metadata.SecurityRejection;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.PlannedReassignment;
 import io.millrace.controller.placement.ReplicaBalancer;
-import io.millrace.partition.replica.api.TransferFailure;
+import io.millrace.node.error.ApiError;
 import java.time.Instant;
 import java.util.List;
 import java.util.NavigableMap;
@@ -156,61 +155,11 @@ public sealed interface ControllerReply extends JacksonSerializable {
 
     // Rejected; a retry fails unless something changes
 
-    @SerialName("controller-reply.invalid-topic-name")
-    record InvalidTopicName(String name, String problem) implements ControllerReply {}
+    /** The request has failed with this error, which the client receives unchanged. */
+    @SerialName("controller-reply.failed")
+    record Failed(ApiError error) implements ControllerReply {}
 
-    @SerialName("controller-reply.invalid-partitions")
-    record InvalidPartitions(int partitions, int limit) implements ControllerReply {}
-
-    /** @param brokers the number of brokers that could host a replica */
-    @SerialName("controller-reply.invalid-replication-factor")
-    record InvalidReplicationFactor(int replicationFactor, int brokers) implements ControllerReply {}
-
-    @SerialName("controller-reply.invalid-topic-settings")
-    record InvalidTopicSettings(String problem) implements ControllerReply {}
-
-    /** The manual assignment for a topic's partitions is invalid. */
-    @SerialName("controller-reply.invalid-assignment")
-    record InvalidAssignment(String problem) implements ControllerReply {}
-
-    @SerialName("controller-reply.invalid-broker-settings")
-    record InvalidBrokerSettings(String problem) implements ControllerReply {}
-
-    @SerialName("controller-reply.invalid-request")
-    record InvalidRequest(String problem) implements ControllerReply {}
-
-    @SerialName("controller-reply.topic-exists")
-    record TopicExists(String name) implements ControllerReply {}
-
-    @SerialName("controller-reply.unknown-topic")
-    record UnknownTopic(String name) implements ControllerReply {}
-
-    @SerialName("controller-reply.unknown-partition")
-    record UnknownPartition(String topic, int partition, int partitions) implements ControllerReply {}
-
-    /** No broker with this id is registered. */
-    @SerialName("controller-reply.unknown-broker")
-    record UnknownBroker(int brokerId) implements ControllerReply {}
-
-    @SerialName("controller-reply.leader-not-transferred")
-    record LeaderNotTransferred(String topic, int partition, int brokerId, TransferFailure reason)
-            implements ControllerReply {}
-
-    /** The request is valid but cannot be executed in the current state. */
-    @SerialName("controller-reply.rejected")
-    record Rejected(String problem) implements ControllerReply {}
-
-    /** The voter change is not possible or not safe now. */
-    @SerialName("controller-reply.voter-change-rejected")
-    record VoterChangeRejected(String problem) implements ControllerReply {}
-
-    @SerialName("controller-reply.security-change-rejected")
-    record SecurityChangeRejected(SecurityRejection reason) implements ControllerReply {}
-
-    /** The client has lost a right of this grant, or no longer exists. */
-    @SerialName("controller-reply.not-authorized")
-    record NotAuthorized(Grant grant) implements ControllerReply {}
-
+    /** The registering broker's data belongs to another cluster. */
     @SerialName("controller-reply.wrong-cluster")
     record WrongCluster(String expected, String actual) implements ControllerReply {}
 

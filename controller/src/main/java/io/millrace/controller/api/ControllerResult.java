@@ -1,6 +1,7 @@
 package io.millrace.controller.api;
 
 import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.node.error.ApiError;
 import java.util.Optional;
 
 /** The controller's decision about a request: either a metadata command to commit, or an immediate response. */
@@ -19,4 +20,9 @@ public sealed interface ControllerResult {
 
     /** A response without a metadata change: the request is rejected, is a dry run, or needs no change. */
     record Respond(ControllerReply reply) implements ControllerResult {}
+
+    /** Returns the response that rejects the request with this error. */
+    static ControllerResult failed(ApiError error) {
+        return new Respond(new ControllerReply.Failed(error));
+    }
 }

@@ -1,5 +1,7 @@
 package io.millrace.controller.api;
 
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
@@ -17,5 +19,11 @@ public record Grant(
         Principal principal, String host, boolean byPassword, List<Operation> operations, Resource resource) {
     public Grant {
         operations = List.copyOf(operations);
+    }
+
+    /** Returns the error for a client that has lost one of these rights, or no longer exists. */
+    public ApiError notAuthorized() {
+        Operation operation = operations.isEmpty() ? Operation.ALL : operations.get(0);
+        return new SecurityError.NotAuthorized(operation.name(), resource.type().name(), resource.name());
     }
 }

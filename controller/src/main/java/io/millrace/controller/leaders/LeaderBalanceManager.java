@@ -16,6 +16,8 @@ import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.ReplicaWeights;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.TopicError;
 import io.millrace.partition.replica.api.TransferFailure;
 import io.millrace.protocol.PartitionKey;
 import java.util.HashMap;
@@ -218,13 +220,13 @@ public final class LeaderBalanceManager {
     public void transfer(ControllerCommand.TransferLeader request, ClusterMetadata metadata) {
         Optional<TopicMetadata> topic = metadata.topic(request.topic());
         if (topic.isEmpty()) {
-            request.replyTo().tell(new ControllerReply.UnknownTopic(request.topic()));
+            request.replyTo().tell(new ControllerReply.Failed(new TopicError.UnknownTopic(request.topic())));
         } else if (!topic.get().hasPartition(request.partition())) {
             request.replyTo()
-                    .tell(new ControllerReply.UnknownPartition(
-                            request.topic(), request.partition(), topic.get().partitionCount()));
+                    .tell(new ControllerReply.Failed(new TopicError.UnknownPartition(
+                            request.topic(), request.partition(), topic.get().partitionCount())));
         } else if (metadata.broker(request.brokerId()).isEmpty()) {
-            request.replyTo().tell(new ControllerReply.UnknownBroker(request.brokerId()));
+            request.replyTo().tell(new ControllerReply.Failed(new ClusterError.UnknownBroker(request.brokerId())));
         } else if (round.requested >= REQUESTED_TRANSFERS_MAX) {
             request.replyTo()
                     .tell(new ControllerReply.Unavailable(
@@ -311,7 +313,8 @@ public final class LeaderBalanceManager {
         if (transfer.replyTo().isPresent()) {
             round.requested--;
             ControllerReply reply = failure.isPresent()
-                    ? new ControllerReply.LeaderNotTransferred(move.topic(), move.partition(), move.to(), failure.get())
+                    ? new ControllerReply.Failed(
+                            ClusterError.ofTransfer(move.topic(), move.partition(), move.to(), failure.get()))
                     : new ControllerReply.LeaderTransferred(move.topic(), move.partition(), move.to());
             transfer.replyTo().get().tell(reply);
         } else if (failure.isPresent()) {

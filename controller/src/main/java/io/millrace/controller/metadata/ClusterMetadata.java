@@ -1,5 +1,8 @@
 package io.millrace.controller.metadata;
 
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
@@ -329,7 +332,7 @@ public record ClusterMetadata(
     private Applied claim(MetadataCommand.ClaimController command) {
         String id = clusterId.orElse(command.proposedClusterId());
         if (id.isBlank()) {
-            return reject(new MetadataResult.Invalid("the cluster id must not be blank"));
+            return rejectAsInvalid("the cluster id must not be blank");
         }
         long epoch = controllerEpoch + 1;
         ClusterMetadata after = with(next -> {
@@ -350,7 +353,7 @@ public record ClusterMetadata(
         Optional<String> problem =
                 broker.problem().or(() -> broker.featureLevels().conflictWith(featureLevel));
         if (problem.isPresent()) {
-            return reject(new MetadataResult.Invalid(problem.get()));
+            return rejectAsInvalid(problem.get());
         }
         Optional<BrokerRegistration> registered = broker(broker.brokerId());
         Optional<String> directory = registered.map(BrokerRegistration::directoryId);
@@ -376,13 +379,13 @@ public record ClusterMetadata(
 
     private Applied createTopic(MetadataCommand.CreateTopic command) {
         if (topics.containsKey(command.name())) {
-            return reject(new MetadataResult.TopicExists(command.name()));
+            return reject(new TopicError.TopicAlreadyExists(command.name()));
         }
         Optional<String> problem = TopicName.validationError(command.name())
                 .or(() -> validatePartitionCount(command.assignment().size()))
                 .or(() -> validateAssignment(0, command.assignment(), command.replicationFactor()));
         if (problem.isPresent()) {
-            return reject(new MetadataResult.Invalid(problem.get()));
+            return rejectAsInvalid(problem.get());
         }
         TopicMetadata topic = new TopicMetadata(
                 command.name(),
@@ -400,7 +403,7 @@ public record ClusterMetadata(
     private Applied alterTopic(MetadataCommand.AlterTopic command) {
         TopicMetadata topic = topics.get(command.name());
         if (topic == null || topic.id() != command.topicId()) {
-            return reject(new MetadataResult.UnknownTopic(command.name()));
+            return reject(new TopicError.UnknownTopic(command.name()));
         }
         TopicMetadata altered = topic.altered(command.settings(), command.added(), command.owner(), appliedIndex);
         Optional<String> problem = command.added().isEmpty()
@@ -409,7 +412,7 @@ public record ClusterMetadata(
                         .or(() -> validateAssignment(
                                 topic.partitionCount(), command.added(), topic.targetReplicationFactor()));
         return problem.isPresent()
-                ? reject(new MetadataResult.Invalid(problem.get()))
+                ? rejectAsInvalid(problem.get())
                 : new Applied(
                         withTopic(altered), new MetadataResult.TopicAltered(altered.inheriting(inheritedSettings())));
     }
@@ -417,14 +420,14 @@ public record ClusterMetadata(
     private Applied setOffsetGaps(MetadataCommand.SetOffsetGaps command) {
         TopicMetadata topic = topics.get(command.name());
         return topic == null || topic.id() != command.topicId()
-                ? reject(new MetadataResult.UnknownTopic(command.name()))
+                ? reject(new TopicError.UnknownTopic(command.name()))
                 : new Applied(withTopic(topic.withGaps(command.gaps())), new MetadataResult.Changed(1));
     }
 
     private Applied deleteTopic(MetadataCommand.DeleteTopic command) {
         TopicMetadata topic = topics.get(command.name());
         if (topic == null || topic.id() != command.topicId()) {
-            return reject(new MetadataResult.UnknownTopic(command.name()));
+            return reject(new TopicError.UnknownTopic(command.name()));
         }
         return new Applied(
                 withTopics(sharedTopics().minus(topic.name())),
@@ -442,13 +445,13 @@ public record ClusterMetadata(
         for (MetadataCommand.PartitionTarget requested : command.partitions()) {
             TopicMetadata topic = topics.get(requested.topic());
             if (topic == null || topic.id() != requested.topicId()) {
-                return reject(new MetadataResult.UnknownTopic(requested.topic()));
+                return reject(new TopicError.UnknownTopic(requested.topic()));
             }
             Optional<String> problem = topic.hasPartition(requested.partition())
                     ? validateAssignment(requested.partition(), requested.target())
                     : Optional.of("unknown partition " + requested.partition());
             if (problem.isPresent()) {
-                return reject(new MetadataResult.Invalid("topic " + requested.topic() + ": " + problem.get()));
+                return rejectAsInvalid("topic " + requested.topic() + ": " + problem.get());
             }
             targetsByTopic
                     .computeIfAbsent(requested.topic(), unused -> new ArrayList<>())
@@ -477,7 +480,7 @@ public record ClusterMetadata(
 
     private Applied setBrokerState(MetadataCommand.SetBrokerState command) {
         if (!brokers.containsKey(command.brokerId())) {
-            return reject(new MetadataResult.Invalid("broker " + command.brokerId() + " is not registered"));
+            return rejectAsInvalid("broker " + command.brokerId() + " is not registered");
         }
         NavigableSet<Integer> after = new TreeSet<>(draining);
         if (command.state() == BrokerState.DRAINING) {
@@ -490,13 +493,13 @@ public record ClusterMetadata(
 
     private Applied unregister(MetadataCommand.UnregisterBroker command) {
         if (!brokers.containsKey(command.brokerId())) {
-            return reject(new MetadataResult.Invalid("broker " + command.brokerId() + " is not registered"));
+            return rejectAsInvalid("broker " + command.brokerId() + " is not registered");
         }
         if (replicasOn(command.brokerId()) > 0) {
-            return reject(new MetadataResult.Invalid("broker " + command.brokerId() + " holds replicas"));
+            return rejectAsInvalid("broker " + command.brokerId() + " holds replicas");
         }
         if (quorum.includes(command.brokerId())) {
-            return reject(new MetadataResult.Invalid("broker " + command.brokerId() + " is a metadata voter"));
+            return rejectAsInvalid("broker " + command.brokerId() + " is a metadata voter");
         }
         NavigableMap<Integer, BrokerRegistration> after = new TreeMap<>(brokers);
         after.remove(command.brokerId());
@@ -513,8 +516,8 @@ public record ClusterMetadata(
     private Applied setVoters(MetadataCommand.SetVoters command) {
         boolean allKnown = command.target().stream().allMatch(id -> brokers.containsKey(id) || quorum.includes(id));
         if (command.target().isEmpty() || !allKnown) {
-            return reject(new MetadataResult.Invalid(
-                    "the metadata voters must be one or more registered brokers, not " + command.target()));
+            return rejectAsInvalid(
+                    "the metadata voters must be one or more registered brokers, not " + command.target());
         }
         return new Applied(
                 withQuorum(quorum.withTarget(command.target(), command.excluded())), new MetadataResult.Changed(1));
@@ -523,7 +526,7 @@ public record ClusterMetadata(
     private Applied setSettings(MetadataCommand.SetBrokerSettings command) {
         OptionalInt broker = command.brokerId();
         if (broker.isPresent() && !brokers.containsKey(broker.getAsInt())) {
-            return reject(new MetadataResult.Invalid("broker " + broker.getAsInt() + " is not registered"));
+            return rejectAsInvalid("broker " + broker.getAsInt() + " is not registered");
         }
         return new Applied(
                 withSettings(brokerSettings.with(broker, command.settings())),
@@ -540,7 +543,7 @@ public record ClusterMetadata(
             return new Applied(this, new MetadataResult.Changed(wanted.equals(role) ? 1 : 0));
         }
         return role.refusalOf(wanted)
-                .map(problem -> reject(new MetadataResult.Invalid(problem)))
+                .map(problem -> rejectAsInvalid(problem))
                 .orElseGet(() -> new Applied(with(next -> next.role = wanted), new MetadataResult.Changed(1)));
     }
 
@@ -550,8 +553,8 @@ public record ClusterMetadata(
         }
         Optional<String> problem = validateFeatureLevel(level);
         if (problem.isPresent()) {
-            return reject(new MetadataResult.Invalid(
-                    "cannot change the feature level from " + featureLevel + " to " + level + ": " + problem.get()));
+            return rejectAsInvalid(
+                    "cannot change the feature level from " + featureLevel + " to " + level + ": " + problem.get());
         }
         ClusterMetadata after = with(next -> next.featureLevel = level);
         return new Applied(after, new MetadataResult.Changed(brokers.size()));
@@ -678,6 +681,14 @@ public record ClusterMetadata(
 
     Applied reject(MetadataResult rejection) {
         return new Applied(this, rejection);
+    }
+
+    Applied reject(ApiError error) {
+        return reject(new MetadataResult.Rejected(error));
+    }
+
+    Applied rejectAsInvalid(String problem) {
+        return reject(new RequestError.InvalidRequest("request", problem));
     }
 
     /**

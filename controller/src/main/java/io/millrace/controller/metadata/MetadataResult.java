@@ -1,5 +1,7 @@
 package io.millrace.controller.metadata;
 
+import io.millrace.node.error.ApiError;
+
 /** The result of applying a {@link MetadataCommand}. */
 public sealed interface MetadataResult {
 
@@ -39,12 +41,6 @@ public sealed interface MetadataResult {
     /** Rejected: the proposer is not the active controller. */
     record StaleController(long currentEpoch) implements MetadataResult {}
 
-    /** Rejected: the topic already exists. */
-    record TopicExists(String name) implements MetadataResult {}
-
-    /** Rejected: the topic does not exist. */
-    record UnknownTopic(String name) implements MetadataResult {}
-
     /** Rejected: the broker's data belongs to another cluster. */
     record WrongCluster(String expected, String actual) implements MetadataResult {}
 
@@ -55,9 +51,6 @@ public sealed interface MetadataResult {
      */
     record BrokerIdTaken(int brokerId, Endpoint address) implements MetadataResult {}
 
-    /** Rejected: a rule about users, ACL rules or quotas forbids the change. */
-    record SecurityChangeRejected(SecurityRejection reason) implements MetadataResult {}
-
-    /** Rejected: the command is invalid. */
-    record Invalid(String problem) implements MetadataResult {}
+    /** Rejected with an error for the client that has requested the change. */
+    record Rejected(ApiError error) implements MetadataResult {}
 }

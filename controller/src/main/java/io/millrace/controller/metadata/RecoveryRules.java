@@ -37,8 +37,7 @@ final class RecoveryRules {
             Optional<String> problem = metadata.validateAssignment(partition, source)
                     .or(() -> metadata.validateAssignment(partition, it.target()));
             if (problem.isPresent()) {
-                return metadata.reject(
-                        new MetadataResult.Invalid("topic " + it.stopped().topic() + ": " + problem.get()));
+                return metadata.rejectAsInvalid("topic " + it.stopped().topic() + ": " + problem.get());
             }
         }
         return change(

@@ -1,6 +1,8 @@
 package io.millrace.controller.metadata;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Principal;
@@ -42,6 +44,13 @@ public record SecurityMetadata(
     static final int REVOKED_MAX = 2_000;
     static final int RECENT_CHANGES_MAX = 1_000;
 
+    public static final ApiError TOO_MANY_USERS = tooMany(ENTRIES_MAX, "users; delete unused ones");
+    public static final ApiError TOO_MANY_ACLS = tooMany(ENTRIES_MAX, "ACL rules; delete unused ones, or use prefixes");
+    public static final ApiError TOO_MANY_QUOTAS =
+            tooMany(ENTRIES_MAX, "quotas; remove unused ones, or use the default quota");
+    public static final ApiError TOO_MANY_REVOCATIONS =
+            tooMany(REVOKED_MAX, "revoked certificates; unrevoke those that have expired");
+
     public static final SecurityMetadata EMPTY =
             new SecurityMetadata(new TreeMap<>(), new TreeSet<>(), new TreeMap<>(), false);
 
@@ -78,5 +87,10 @@ public record SecurityMetadata(
     public boolean isSuperUser(Principal principal) {
         User user = users.get(principal.name());
         return user != null && user.superUser() && principal.type().equals(Principal.USER);
+    }
+
+    private static ApiError tooMany(int limit, String entriesAndAdvice) {
+        return new RequestError.InvalidRequest(
+                "request", "a cluster can have at most " + limit + " " + entriesAndAdvice);
     }
 }

@@ -1,6 +1,8 @@
 package io.millrace.controller.metadata;
 
 import io.millrace.controller.metadata.SecurityChange.Requester;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Principal;
@@ -28,22 +30,22 @@ final class SecurityRules {
         if (before.recentChanges().contains(command.id())) {
             return new Applied(metadata, new MetadataResult.Changed(0));
         }
-        Optional<SecurityRejection> rejection = checkUserChange(before, command.change());
+        Optional<ApiError> rejection = checkUserChange(before, command.change());
         SecurityMetadata after = rejection.isPresent() ? before : changed(before, command.change(), command.id());
         rejection = rejection.or(() -> checkLimits(after));
         if (rejection.isPresent()) {
-            return new Applied(metadata, new MetadataResult.SecurityChangeRejected(rejection.get()));
+            return metadata.reject(rejection.get());
         }
         return hasSameContent(before, after)
                 ? new Applied(metadata, new MetadataResult.Changed(0))
                 : new Applied(metadata.withSecurity(after), new MetadataResult.Changed(1));
     }
 
-    private static Optional<SecurityRejection> checkUserChange(SecurityMetadata state, SecurityChange change) {
+    private static Optional<ApiError> checkUserChange(SecurityMetadata state, SecurityChange change) {
         if (change instanceof SecurityChange.CreateUser create) {
             User user = create.user();
             return state.users().containsKey(user.name())
-                    ? Optional.of(SecurityRejection.USER_EXISTS)
+                    ? Optional.of(new SecurityError.UserAlreadyExists(user.name()))
                     : checkRequester(state, create.requester(), user.principal(), user.superUser());
         } else if (change instanceof SecurityChange.AlterUser alter) {
             return checkExistingUser(state, alter.requester(), alter.name(), alter.superUser());
@@ -55,11 +57,10 @@ final class SecurityRules {
         return Optional.empty();
     }
 
-    private static Optional<SecurityRejection> checkCredentials(
-            SecurityMetadata state, SecurityChange.AlterCredentials alter) {
+    private static Optional<ApiError> checkCredentials(SecurityMetadata state, SecurityChange.AlterCredentials alter) {
         Optional<User> user = state.user(alter.name());
         if (!user.map(found -> found.credentials().keySet()).orElse(Set.of()).containsAll(alter.delete())) {
-            return Optional.of(SecurityRejection.UNKNOWN_USER);
+            return Optional.of(new SecurityError.UnknownUser(alter.name()));
         }
         return alter.applyTo(user).isPresent()
                 ? checkRequester(state, alter.requester(), Principal.user(alter.name()), false)
@@ -67,24 +68,24 @@ final class SecurityRules {
     }
 
     /** @param superUserAfter the status after the change; empty if it stays the same */
-    private static Optional<SecurityRejection> checkExistingUser(
+    private static Optional<ApiError> checkExistingUser(
             SecurityMetadata state, Requester requester, String name, Optional<Boolean> superUserAfter) {
         User user = state.users().get(name);
         if (user == null) {
-            return Optional.of(SecurityRejection.UNKNOWN_USER);
+            return Optional.of(new SecurityError.UnknownUser(name));
         }
         boolean flagAfter = superUserAfter.orElse(user.superUser());
         boolean removesLast = user.superUser() && !flagAfter && !hasOtherSuperUser(state, requester, user);
         return checkRequester(state, requester, user.principal(), flagAfter)
-                .or(() -> removesLast ? Optional.of(SecurityRejection.LAST_SUPER_USER) : Optional.empty());
+                .or(() -> removesLast ? Optional.of(new SecurityError.LastSuperUser(name)) : Optional.empty());
     }
 
     /** Also protects the names of configured super users, because a password for such a name grants its rights. */
-    private static Optional<SecurityRejection> checkRequester(
+    private static Optional<ApiError> checkRequester(
             SecurityMetadata state, Requester requester, Principal target, boolean flagAfter) {
         boolean concernsSuperUser = flagAfter || isSuperUser(state, requester, target);
         return concernsSuperUser && !isSuperUser(state, requester, requester.principal())
-                ? Optional.of(SecurityRejection.SUPER_USER_REQUIRED)
+                ? Optional.of(new SecurityError.SuperUserRequired())
                 : Optional.empty();
     }
 
@@ -150,15 +151,15 @@ final class SecurityRules {
         quotas.remove(entity, Quota.NONE);
     }
 
-    private static Optional<SecurityRejection> checkLimits(SecurityMetadata state) {
+    private static Optional<ApiError> checkLimits(SecurityMetadata state) {
         if (state.users().size() > SecurityMetadata.ENTRIES_MAX) {
-            return Optional.of(SecurityRejection.TOO_MANY_USERS);
+            return Optional.of(SecurityMetadata.TOO_MANY_USERS);
         } else if (state.acls().size() > SecurityMetadata.ENTRIES_MAX) {
-            return Optional.of(SecurityRejection.TOO_MANY_ACLS);
+            return Optional.of(SecurityMetadata.TOO_MANY_ACLS);
         } else if (state.quotas().size() > SecurityMetadata.ENTRIES_MAX) {
-            return Optional.of(SecurityRejection.TOO_MANY_QUOTAS);
+            return Optional.of(SecurityMetadata.TOO_MANY_QUOTAS);
         } else if (state.revoked().size() > SecurityMetadata.REVOKED_MAX) {
-            return Optional.of(SecurityRejection.TOO_MANY_REVOCATIONS);
+            return Optional.of(SecurityMetadata.TOO_MANY_REVOCATIONS);
         }
         return Optional.empty();
     }

@@ -35,14 +35,9 @@ public sealed interface ProposalOutcome extends JacksonSerializable {
                                 name = "producer-ids-allocated"),
                         @JsonSubTypes.Type(value = MetadataResult.Changed.class, name = "changed"),
                         @JsonSubTypes.Type(value = MetadataResult.StaleController.class, name = "stale-controller"),
-                        @JsonSubTypes.Type(value = MetadataResult.TopicExists.class, name = "topic-exists"),
-                        @JsonSubTypes.Type(value = MetadataResult.UnknownTopic.class, name = "unknown-topic"),
                         @JsonSubTypes.Type(value = MetadataResult.WrongCluster.class, name = "wrong-cluster"),
                         @JsonSubTypes.Type(value = MetadataResult.BrokerIdTaken.class, name = "broker-id-taken"),
-                        @JsonSubTypes.Type(
-                                value = MetadataResult.SecurityChangeRejected.class,
-                                name = "security-change-rejected"),
-                        @JsonSubTypes.Type(value = MetadataResult.Invalid.class, name = "invalid"),
+                        @JsonSubTypes.Type(value = MetadataResult.Rejected.class, name = "rejected"),
                     })
                     MetadataResult result)
             implements ProposalOutcome {}

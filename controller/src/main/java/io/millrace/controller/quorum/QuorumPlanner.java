@@ -9,6 +9,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.placement.RackSpread;
+import io.millrace.node.error.ClusterError;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
@@ -70,7 +71,7 @@ public final class QuorumPlanner {
     /** Decides on an operator's request to make a broker a voter. */
     public ControllerResult add(int broker) {
         if (metadata.broker(broker).isEmpty()) {
-            return new Respond(new ControllerReply.UnknownBroker(broker));
+            return ControllerResult.failed(new ClusterError.UnknownBroker(broker));
         } else if (quorum.target().contains(broker)) {
             return unchanged();
         } else if (!live.contains(broker)) {
@@ -91,7 +92,7 @@ public final class QuorumPlanner {
     public ControllerResult remove(int broker) {
         if (!quorum.target().contains(broker)) {
             boolean known = metadata.broker(broker).isPresent() || quorum.includes(broker);
-            return known ? unchanged() : new Respond(new ControllerReply.UnknownBroker(broker));
+            return known ? unchanged() : ControllerResult.failed(new ClusterError.UnknownBroker(broker));
         }
         NavigableSet<Integer> excluded = with(quorum.excluded(), broker);
         NavigableSet<Integer> remaining = without(quorum.target(), broker);
@@ -201,7 +202,7 @@ public final class QuorumPlanner {
     }
 
     private static ControllerResult reject(String problem) {
-        return new Respond(new ControllerReply.VoterChangeRejected(problem));
+        return ControllerResult.failed(new ClusterError.VoterChangeRefused(problem));
     }
 
     private static int largestOddUpTo(int limit) {

@@ -17,6 +17,9 @@ import io.millrace.controller.placement.PlannedReassignment;
 import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.controller.placement.ReplicaWeights;
 import io.millrace.controller.quorum.QuorumPlanner;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.TopicError;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -68,23 +71,23 @@ public final class ReassignmentDecisions {
         for (ControllerCommand.Destination destination : request.destinations()) {
             Optional<TopicMetadata> found = metadata.topic(destination.topic());
             if (found.isEmpty()) {
-                return new Respond(new ControllerReply.UnknownTopic(destination.topic()));
+                return ControllerResult.failed(new TopicError.UnknownTopic(destination.topic()));
             }
             TopicMetadata topic = found.get();
             if (!topic.hasPartition(destination.partition())) {
-                return new Respond(new ControllerReply.UnknownPartition(
-                        topic.name(), destination.partition(), topic.partitionCount()));
+                return ControllerResult.failed(
+                        new TopicError.UnknownPartition(topic.name(), destination.partition(), topic.partitionCount()));
             }
             String name = topic.name() + "-" + destination.partition();
             if (!seen.add(name)) {
                 return reject(name + " is listed twice");
             }
-            Optional<ControllerReply> problem = destination.brokers().isEmpty()
+            Optional<ApiError> problem = destination.brokers().isEmpty()
                     ? validateCancellation(topic, destination.partition())
                     : validateTarget(topic, destination, metadata, live)
                             .or(() -> request.replace() ? Optional.empty() : conflict(topic, destination));
             if (problem.isPresent()) {
-                return new Respond(problem.get());
+                return ControllerResult.failed(problem.get());
             }
             List<Integer> to =
                     destination.brokers().isEmpty() ? topic.replicas(destination.partition()) : destination.brokers();
@@ -114,12 +117,12 @@ public final class ReassignmentDecisions {
             Supplier<ReplicaWeights> weights) {
         Optional<TopicMetadata> topic = metadata.topic(request.topic());
         if (topic.isEmpty()) {
-            return new Respond(new ControllerReply.UnknownTopic(request.topic()));
+            return ControllerResult.failed(new TopicError.UnknownTopic(request.topic()));
         }
         int brokers =
                 ClusterReassignmentPlanner.candidates(metadata, live.ids()).size();
         if (request.replicationFactor() < 1 || request.replicationFactor() > brokers) {
-            return new Respond(new ControllerReply.InvalidReplicationFactor(request.replicationFactor(), brokers));
+            return ControllerResult.failed(TopicError.ofReplicationFactor(request.replicationFactor(), brokers));
         }
         List<List<Integer>> resized = ClusterReassignmentPlanner.resized(
                 metadata, live.ids(), live.fullDisks(), topic.get(), request.replicationFactor());
@@ -156,13 +159,13 @@ public final class ReassignmentDecisions {
      * Rejects a request that would redirect a reassignment in progress, whose requester expects the original target.
      * Reassignments started by rebalancing may be overridden.
      */
-    private static Optional<ControllerReply> conflict(TopicMetadata topic, ControllerCommand.Destination destination) {
+    private static Optional<ApiError> conflict(TopicMetadata topic, ControllerCommand.Destination destination) {
         return topic.reassignment(destination.partition())
                 .filter(existing -> existing.target()
                         .filter(target -> !target.equals(destination.brokers()))
                         .isPresent())
                 .filter(existing -> existing.cause() != ReassignmentCause.BALANCE)
-                .map(existing -> new ControllerReply.Rejected(
+                .map(existing -> new ClusterError.ReassignmentRefused(
                         topic.name() + "-" + destination.partition() + " is already being reassigned to "
                                 + PlannedReassignment.ids(existing.target().orElseThrow())
                                 + switch (existing.cause()) {
@@ -174,18 +177,19 @@ public final class ReassignmentDecisions {
                                 + "; cancel that reassignment first, or replace it (--replace)"));
     }
 
-    private static Optional<ControllerReply> validateCancellation(TopicMetadata topic, int partition) {
+    private static Optional<ApiError> validateCancellation(TopicMetadata topic, int partition) {
         if (topic.isRebuilding(partition)) {
-            return Optional.of(new ControllerReply.Rejected(topic.name() + "-" + partition
+            return Optional.of(new ClusterError.ReassignmentRefused(topic.name() + "-" + partition
                     + " is restoring its replicas after a recovery, and a cancellation would leave only one;"
                     + " choose other brokers with --to and --replace"));
         }
         return topic.target(partition).isEmpty()
-                ? Optional.of(new ControllerReply.Rejected(topic.name() + "-" + partition + " is not being reassigned"))
+                ? Optional.of(new ClusterError.ReassignmentRefused(
+                        topic.name() + "-" + partition + " is not being reassigned"))
                 : Optional.empty();
     }
 
-    private static Optional<ControllerReply> validateTarget(
+    private static Optional<ApiError> validateTarget(
             TopicMetadata topic,
             ControllerCommand.Destination destination,
             ClusterMetadata metadata,
@@ -194,38 +198,38 @@ public final class ReassignmentDecisions {
         Set<Integer> brokers = new HashSet<>();
         for (int broker : destination.brokers()) {
             if (metadata.broker(broker).isEmpty()) {
-                return Optional.of(new ControllerReply.UnknownBroker(broker));
+                return Optional.of(new ClusterError.UnknownBroker(broker));
             } else if (!brokers.add(broker)) {
                 return Optional.of(
-                        new ControllerReply.Rejected(name + " cannot have two replicas on broker " + broker));
+                        new ClusterError.ReassignmentRefused(name + " cannot have two replicas on broker " + broker));
             }
             // an existing replica may stay regardless of its broker's state
             boolean isNew = !topic.hasReplicaOn(broker, destination.partition());
             if (isNew && metadata.stateOf(broker) == BrokerState.DRAINING) {
-                return Optional.of(new ControllerReply.Rejected("broker " + broker + " is draining"));
+                return Optional.of(new ClusterError.ReassignmentRefused("broker " + broker + " is draining"));
             } else if (isNew && !live.contains(broker)) {
-                return Optional.of(new ControllerReply.Rejected("broker " + broker + " cannot be reached"));
+                return Optional.of(new ClusterError.ReassignmentRefused("broker " + broker + " cannot be reached"));
             }
         }
         int internalReplicas = ClusterReassignmentPlanner.INTERNAL_REPLICAS;
         if (topic.hasInternalName()
                 && brokers.size() < internalReplicas
                 && metadata.activeBrokers().size() >= internalReplicas) {
-            return Optional.of(new ControllerReply.Rejected(name + " is internal, and the controller keeps "
+            return Optional.of(new ClusterError.ReassignmentRefused(name + " is internal, and the controller keeps "
                     + internalReplicas
                     + " replicas of it while there are enough brokers; 'millrace broker decommission'"
                     + " lowers that number by itself"));
         }
         List<Integer> replicas = topic.replicas(destination.partition());
         if (!live.containsMajorityOf(replicas)) {
-            return Optional.of(
-                    new ControllerReply.Rejected(name + " cannot be reassigned because a majority of its brokers "
-                            + replicas + " is unreachable; start them first"));
+            return Optional.of(new ClusterError.ReassignmentRefused(
+                    name + " cannot be reassigned because a majority of its brokers " + replicas
+                            + " is unreachable; start them first"));
         }
         return TopicSettings.of(topic.settings())
                 .validateReplicationFactor(destination.brokers().size())
                 .filter(problem -> destination.brokers().size() < replicas.size())
-                .map(problem -> new ControllerReply.Rejected(name + ": " + problem));
+                .map(problem -> new ClusterError.ReassignmentRefused(name + ": " + problem));
     }
 
     /** Changes a broker's state. Only the state is written; the reassignments are derived from it later. */
@@ -236,7 +240,7 @@ public final class ReassignmentDecisions {
             Supplier<ReplicaWeights> weights) {
         int broker = request.brokerId();
         if (metadata.broker(broker).isEmpty()) {
-            return new Respond(new ControllerReply.UnknownBroker(broker));
+            return ControllerResult.failed(new ClusterError.UnknownBroker(broker));
         }
         MetadataCommand command =
                 new MetadataCommand.SetBrokerState(metadata.controllerEpoch(), broker, request.state());
@@ -286,7 +290,7 @@ public final class ReassignmentDecisions {
             ControllerCommand.UnregisterBroker request, ClusterMetadata metadata, LiveBrokers live) {
         int broker = request.brokerId();
         if (metadata.broker(broker).isEmpty()) {
-            return new Respond(new ControllerReply.UnknownBroker(broker));
+            return ControllerResult.failed(new ClusterError.UnknownBroker(broker));
         }
         if (metadata.quorum().includes(broker)) {
             return reject("broker " + broker
@@ -321,7 +325,7 @@ public final class ReassignmentDecisions {
                 metadata.appliedIndex());
     }
 
-    private static Respond reject(String problem) {
-        return new Respond(new ControllerReply.Rejected(problem));
+    private static ControllerResult reject(String problem) {
+        return ControllerResult.failed(new ClusterError.ReassignmentRefused(problem));
     }
 }

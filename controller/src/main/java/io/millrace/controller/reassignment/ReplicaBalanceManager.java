@@ -15,6 +15,7 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.PlannedReassignment;
 import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.controller.placement.ReplicaWeights;
+import io.millrace.node.error.ClusterError;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -114,7 +115,8 @@ public final class ReplicaBalanceManager {
 
     /** Returns a non-retriable rejection, because the condition may last a long time. */
     private static ControllerReply rejection(String blockedReason) {
-        return new ControllerReply.Rejected("replicas cannot be rebalanced while " + blockedReason);
+        return new ControllerReply.Failed(
+                new ClusterError.ReassignmentRefused("replicas cannot be rebalanced while " + blockedReason));
     }
 
     private static ControllerReply.ReplicasPlanned toReply(

@@ -7,8 +7,10 @@ import static io.millrace.controller.Samples.register;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.controller.Failures;
 import io.millrace.controller.Samples;
 import io.millrace.controller.SecuritySamples;
+import io.millrace.node.error.TopicError;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.standby.ClusterRole;
 import java.util.Collections;
@@ -182,7 +184,7 @@ class ClusterMetadataTest {
                 .contains(new TopicMetadata("orders", 5, Samples.TOPIC_UUID, 2, List.of(List.of(1, 2), List.of(3, 1))));
         assertThat(metadata.apply(6, Samples.createTopic(1, "orders", 1, List.of(List.of(1))))
                         .result())
-                .isEqualTo(new MetadataResult.TopicExists("orders"));
+                .isEqualTo(new MetadataResult.Rejected(new TopicError.TopicAlreadyExists("orders")));
     }
 
     @Test
@@ -207,14 +209,14 @@ class ClusterMetadataTest {
         assertThat(clusterWithOrders()
                         .apply(6, new MetadataCommand.AlterTopic(1, "orders", 5, new TreeMap<>(), tooMany, ""))
                         .result())
-                .isInstanceOf(MetadataResult.Invalid.class);
+                .satisfies(Failures.invalid("request"));
         assertThat(clusterWithOrders()
                         .apply(
                                 6,
                                 new MetadataCommand.AlterTopic(
                                         1, "orders", 5, new TreeMap<>(), List.of(List.of(1)), ""))
                         .result())
-                .isInstanceOf(MetadataResult.Invalid.class);
+                .satisfies(Failures.invalid("request"));
     }
 
     @Test
@@ -222,7 +224,7 @@ class ClusterMetadataTest {
         assertThat(clusterWithOrders()
                         .apply(6, new MetadataCommand.AlterTopic(1, "orders", 4, new TreeMap<>(), List.of(), ""))
                         .result())
-                .isEqualTo(new MetadataResult.UnknownTopic("orders"));
+                .isEqualTo(new MetadataResult.Rejected(new TopicError.UnknownTopic("orders")));
     }
 
     @Test
@@ -249,7 +251,7 @@ class ClusterMetadataTest {
         assertThat(clusterWithOrders()
                         .apply(6, new MetadataCommand.DeleteTopic(1, "orders", 4))
                         .result())
-                .isEqualTo(new MetadataResult.UnknownTopic("orders"));
+                .isEqualTo(new MetadataResult.Rejected(new TopicError.UnknownTopic("orders")));
     }
 
     private static MetadataCommand reassign(long epoch, int partition, Integer... target) {
@@ -334,7 +336,7 @@ class ClusterMetadataTest {
                         new MetadataCommand.PartitionTarget("orders", 5, 0, List.of(3), ReassignmentCause.REQUESTED),
                         new MetadataCommand.PartitionTarget("orders", 4, 1, List.of(2), ReassignmentCause.REQUESTED)));
         Applied applied = clusterWithOrders().apply(6, half);
-        assertThat(applied.result()).isEqualTo(new MetadataResult.UnknownTopic("orders"));
+        assertThat(applied.result()).isEqualTo(new MetadataResult.Rejected(new TopicError.UnknownTopic("orders")));
         assertThat(orders(applied.next()).target(0)).isEmpty();
     }
 
@@ -358,7 +360,7 @@ class ClusterMetadataTest {
 
         Applied applied = metadata.apply(6, command);
 
-        assertThat(applied.result()).isInstanceOf(MetadataResult.Invalid.class);
+        assertThat(applied.result()).satisfies(Failures.invalid("request"));
         assertThat(applied.next()).isEqualTo(metadata.skip(6));
     }
 
@@ -366,7 +368,7 @@ class ClusterMetadataTest {
     void reassignmentTargetCannotBeUnregistered() {
         ClusterMetadata metadata = apply(apply(clusterWithOrders(), register(1, 4)), reassign(1, 0, 1, 4));
         assertThat(metadata.apply(8, new MetadataCommand.UnregisterBroker(1, 4)).result())
-                .isInstanceOf(MetadataResult.Invalid.class);
+                .satisfies(Failures.invalid("request"));
     }
 
     @Test
@@ -435,7 +437,7 @@ class ClusterMetadataTest {
 
         Applied applied = metadata.apply(5, command);
 
-        assertThat(applied.result()).isInstanceOf(MetadataResult.Invalid.class);
+        assertThat(applied.result()).satisfies(Failures.invalid("request"));
         assertThat(applied.next()).isEqualTo(metadata.skip(5));
     }
 
@@ -506,7 +508,6 @@ class ClusterMetadataTest {
 
         assertThat(change.apply(first)).as("a retry").isEqualTo(new MetadataResult.Changed(1));
         assertThat(change.apply(rival)).isEqualTo(new MetadataResult.Changed(0));
-        assertThat(change.apply(first.next(ClusterRole.Kind.PRIMARY, "hasty")))
-                .isInstanceOf(MetadataResult.Invalid.class);
+        assertThat(change.apply(first.next(ClusterRole.Kind.PRIMARY, "hasty"))).satisfies(Failures.invalid("request"));
     }
 }

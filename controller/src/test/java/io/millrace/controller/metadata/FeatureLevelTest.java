@@ -2,6 +2,7 @@ package io.millrace.controller.metadata;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.controller.Failures;
 import io.millrace.controller.Samples;
 import io.millrace.controller.quorum.MetadataView;
 import java.util.List;
@@ -100,7 +101,7 @@ class FeatureLevelTest {
     private void apply(MetadataCommand... commands) {
         for (MetadataCommand command : commands) {
             Applied applied = metadata.apply(metadata.appliedIndex() + 1, command);
-            assertThat(applied.result()).isNotInstanceOf(MetadataResult.Invalid.class);
+            assertThat(applied.result()).isNotInstanceOf(MetadataResult.Rejected.class);
             metadata = applied.next();
         }
     }
@@ -109,7 +110,7 @@ class FeatureLevelTest {
         long index = metadata.appliedIndex() + 1;
         Applied applied = metadata.apply(index, command);
         assertThat(applied.result())
-                .isInstanceOf(MetadataResult.Invalid.class)
+                .satisfies(Failures.invalid("request"))
                 .asString()
                 .contains(problem);
         assertThat(applied.next()).isEqualTo(metadata.skip(index));

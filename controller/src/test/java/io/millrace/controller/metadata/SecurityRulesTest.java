@@ -4,14 +4,10 @@ import static io.millrace.controller.SecuritySamples.READ_ORDERS;
 import static io.millrace.controller.SecuritySamples.by;
 import static io.millrace.controller.SecuritySamples.credential;
 import static io.millrace.controller.SecuritySamples.user;
-import static io.millrace.controller.metadata.SecurityRejection.LAST_SUPER_USER;
-import static io.millrace.controller.metadata.SecurityRejection.SUPER_USER_REQUIRED;
-import static io.millrace.controller.metadata.SecurityRejection.TOO_MANY_ACLS;
-import static io.millrace.controller.metadata.SecurityRejection.TOO_MANY_QUOTAS;
-import static io.millrace.controller.metadata.SecurityRejection.TOO_MANY_REVOCATIONS;
-import static io.millrace.controller.metadata.SecurityRejection.TOO_MANY_USERS;
-import static io.millrace.controller.metadata.SecurityRejection.UNKNOWN_USER;
-import static io.millrace.controller.metadata.SecurityRejection.USER_EXISTS;
+import static io.millrace.controller.metadata.SecurityMetadata.TOO_MANY_ACLS;
+import static io.millrace.controller.metadata.SecurityMetadata.TOO_MANY_QUOTAS;
+import static io.millrace.controller.metadata.SecurityMetadata.TOO_MANY_REVOCATIONS;
+import static io.millrace.controller.metadata.SecurityMetadata.TOO_MANY_USERS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.Samples;
@@ -25,6 +21,8 @@ import io.millrace.controller.metadata.SecurityChange.DeleteAcls;
 import io.millrace.controller.metadata.SecurityChange.DeleteUser;
 import io.millrace.controller.metadata.SecurityChange.SetRevoked;
 import io.millrace.controller.quorum.MetadataCodec;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Operation;
@@ -47,6 +45,7 @@ import org.junit.jupiter.api.Test;
 class SecurityRulesTest {
     private static final MetadataResult CHANGED = new MetadataResult.Changed(1);
     private static final MetadataResult UNCHANGED = new MetadataResult.Changed(0);
+    private static final ApiError SUPER_USER_REQUIRED = new SecurityError.SuperUserRequired();
     private static final ScramCredential SHA_512 =
             ScramCredential.fromSaltedPassword(ScramMechanism.SCRAM_SHA_512, new byte[64], new byte[8], 4_096);
 
@@ -69,9 +68,9 @@ class SecurityRulesTest {
         return applied.result();
     }
 
-    private void assertRejected(SecurityChange change, SecurityRejection reason) {
+    private void assertRejected(SecurityChange change, ApiError error) {
         SecurityMetadata before = metadata.security();
-        assertThat(apply(change)).isEqualTo(new MetadataResult.SecurityChangeRejected(reason));
+        assertThat(apply(change)).isEqualTo(new MetadataResult.Rejected(error));
         assertThat(metadata.security()).isSameAs(before);
     }
 
@@ -143,7 +142,8 @@ class SecurityRulesTest {
     void userIsCreatedWithItsFirstCredentialAndDeletedWithItsLast() {
         apply(setSha512("alice", "bob"));
         assertThat(metadata.security().user("bob")).contains(User.of("bob", false, List.of(SHA_512)));
-        assertRejected(deleteCredential("alice", "bob", ScramMechanism.SCRAM_SHA_256), UNKNOWN_USER);
+        assertRejected(
+                deleteCredential("alice", "bob", ScramMechanism.SCRAM_SHA_256), new SecurityError.UnknownUser("bob"));
 
         apply(deleteCredential("alice", "bob", ScramMechanism.SCRAM_SHA_512));
         assertThat(metadata.security().user("bob")).isEmpty();
@@ -154,14 +154,16 @@ class SecurityRulesTest {
         assertRejected(setSha512("alice", "admin"), SUPER_USER_REQUIRED);
         assertRejected(setSha512("alice", "ops"), SUPER_USER_REQUIRED);
         assertRejected(deleteCredential("alice", "admin", ScramMechanism.SCRAM_SHA_256), SUPER_USER_REQUIRED);
-        assertRejected(deleteCredential("admin", "admin", ScramMechanism.SCRAM_SHA_256), LAST_SUPER_USER);
+        assertRejected(
+                deleteCredential("admin", "admin", ScramMechanism.SCRAM_SHA_256),
+                new SecurityError.LastSuperUser("admin"));
     }
 
     @Test
     void duplicateAndUnknownUsersAreRejected() {
-        assertRejected(new CreateUser(by("admin"), user("alice", true)), USER_EXISTS);
-        assertRejected(setPassword("admin", "bob"), UNKNOWN_USER);
-        assertRejected(new DeleteUser(by("admin"), "bob"), UNKNOWN_USER);
+        assertRejected(new CreateUser(by("admin"), user("alice", true)), new SecurityError.UserAlreadyExists("alice"));
+        assertRejected(setPassword("admin", "bob"), new SecurityError.UnknownUser("bob"));
+        assertRejected(new DeleteUser(by("admin"), "bob"), new SecurityError.UnknownUser("bob"));
     }
 
     @Test
@@ -186,8 +188,8 @@ class SecurityRulesTest {
 
     @Test
     void lastSuperUserCannotRemoveItself() {
-        assertRejected(new DeleteUser(by("admin"), "admin"), LAST_SUPER_USER);
-        assertRejected(setSuperUser("admin", "admin", false), LAST_SUPER_USER);
+        assertRejected(new DeleteUser(by("admin"), "admin"), new SecurityError.LastSuperUser("admin"));
+        assertRejected(setSuperUser("admin", "admin", false), new SecurityError.LastSuperUser("admin"));
         assertThat(apply(setPassword("admin", "admin"))).isEqualTo(CHANGED);
     }
 
@@ -209,7 +211,7 @@ class SecurityRulesTest {
         apply(setSuperUser("admin", "alice", true));
 
         assertThat(apply(setSuperUser("admin", "admin", false))).isEqualTo(CHANGED);
-        assertRejected(setSuperUser("alice", "alice", false), LAST_SUPER_USER);
+        assertRejected(setSuperUser("alice", "alice", false), new SecurityError.LastSuperUser("alice"));
     }
 
     @Test

@@ -4,6 +4,7 @@ import static io.millrace.controller.Samples.apply;
 import static io.millrace.controller.Samples.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.controller.Failures;
 import io.millrace.controller.Samples;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.ControllerResult;
@@ -12,6 +13,7 @@ import io.millrace.controller.api.ControllerResult.Submit;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.node.error.ClusterError;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
@@ -46,7 +48,8 @@ class QuorumPlannerTest {
     }
 
     private static String rejectionOf(ControllerResult decision) {
-        return ((ControllerReply.VoterChangeRejected) ((Respond) decision).reply()).problem();
+        return Failures.errorOf(((Respond) decision).reply(), ClusterError.VoterChangeRefused.class)
+                .problem();
     }
 
     @Test
@@ -207,7 +210,8 @@ class QuorumPlannerTest {
 
     @Test
     void onlyARunningActiveRegisteredBrokerIsAdded() {
-        assertThat(planner().add(9)).isEqualTo(new Respond(new ControllerReply.UnknownBroker(9)));
+        assertThat(planner().add(9))
+                .isEqualTo(new Respond(new ControllerReply.Failed(new ClusterError.UnknownBroker(9))));
         assertThat(planner().add(1)).isEqualTo(new Respond(new ControllerReply.Changed(0, metadata.appliedIndex())));
         drain(4);
         assertThat(rejectionOf(planner().add(4))).contains("draining");

@@ -14,6 +14,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.placement.PlannedReassignment;
 import io.millrace.controller.placement.ReplicaWeights;
+import io.millrace.node.error.ClusterError;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -47,8 +48,8 @@ class ReplicaBalanceManagerTest {
 
     @Test
     void rebalanceIsRejectedAsNonRetriableWhileABrokerMayBeRestarting() {
-        ControllerReply rejected = new ControllerReply.Rejected(
-                "replicas cannot be rebalanced while broker 4 cannot be reached and may only be restarting");
+        ControllerReply rejected = new ControllerReply.Failed(new ClusterError.ReassignmentRefused(
+                "replicas cannot be rebalanced while broker 4 cannot be reached and may only be restarting"));
         LiveBrokers without4 = live(1, 2, 3);
         assertThat(balance.dryRun(idle, without4, withBusy(1))).isEqualTo(rejected);
         assertThat(balance.decide(Mode.START, idle, without4, withBusy(1)))

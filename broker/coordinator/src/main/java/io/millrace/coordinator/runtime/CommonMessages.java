@@ -1,9 +1,7 @@
 package io.millrace.coordinator.runtime;
 
-import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.jsontype.NamedType;
 import com.fasterxml.jackson.dataformat.cbor.CBORGenerator;
 import com.fasterxml.jackson.dataformat.cbor.databind.CBORMapper;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
@@ -11,7 +9,6 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
-import io.millrace.common.serialization.SerialName;
 import io.millrace.coordinator.format.CoordinatorCall;
 import io.millrace.coordinator.format.EncodedError;
 import io.millrace.coordinator.format.Fence;
@@ -34,19 +31,11 @@ public final class CommonMessages {
     public static final ApiError UNKNOWN_COMMAND =
             new RequestError.InvalidRequest("request", "is unknown to the coordinator");
 
-    @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "type")
-    private interface NamedError {}
-
     private static final ObjectMapper ERRORS = CBORMapper.builder()
             .addModule(new Jdk8Module())
             .enable(CBORGenerator.Feature.LENIENT_UTF_ENCODING) // A truncated name can end in half a surrogate pair.
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
             .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES)
-            .addMixIn(ApiError.class, NamedError.class)
-            .registerSubtypes(ApiError.types().stream()
-                    .map(type -> new NamedType(
-                            type, type.getAnnotation(SerialName.class).value()))
-                    .toArray(NamedType[]::new))
             .build();
 
     private CommonMessages() {}

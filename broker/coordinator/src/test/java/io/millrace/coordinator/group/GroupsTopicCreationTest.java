@@ -24,6 +24,7 @@ import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.GroupError;
 import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.RequestListener;
 import io.millrace.node.routing.RequestRouter;
@@ -107,7 +108,7 @@ class GroupsTopicCreationTest {
         ControllerCommand.CreateTopic loser = expectCreation();
         metadata = metadataWith(new TreeMap<>(Map.of(TOPIC.name(), TOPIC)));
         winner.replyTo().tell(new ControllerReply.TopicCreated(TOPIC, 1));
-        loser.replyTo().tell(new ControllerReply.TopicExists(TOPIC.name()));
+        loser.replyTo().tell(new ControllerReply.Failed(new TopicError.TopicAlreadyExists(TOPIC.name())));
 
         router.receiveSeveralMessages(2); // requests to a partition of the groups topic
         assertThat(first).isNotDone();
@@ -117,7 +118,7 @@ class GroupsTopicCreationTest {
     @Test
     void brokerWithStaleMetadataReportsCoordinatorUnavailable() {
         CompletableFuture<GroupReply.OffsetsCommitted> commit = commit();
-        expectCreation().replyTo().tell(new ControllerReply.TopicExists(TOPIC.name()));
+        expectCreation().replyTo().tell(new ControllerReply.Failed(new TopicError.TopicAlreadyExists(TOPIC.name())));
 
         assertThatThrownBy(commit::join).rootCause().isInstanceOfSatisfying(ApiException.class, e -> assertThat(
                         e.error())

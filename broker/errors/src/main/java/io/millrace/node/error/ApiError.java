@@ -1,10 +1,11 @@
 package io.millrace.node.error;
 
+import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import com.fasterxml.jackson.databind.annotation.JsonTypeIdResolver;
 import io.millrace.common.serialization.SerialName;
+import io.millrace.common.serialization.SerialNameResolver;
 import io.millrace.protocol.v1.Error;
 import io.millrace.protocol.v1.ErrorReason;
-import java.util.Arrays;
-import java.util.List;
 
 /**
  * An error of the public API. Each case has the data that a caller needs to react, and defines its own status code,
@@ -14,6 +15,8 @@ import java.util.List;
  *
  * <p>Brokers send an error to each other under its {@link SerialName}, with its components by name.
  */
+@JsonTypeInfo(use = JsonTypeInfo.Id.CUSTOM, property = "type")
+@JsonTypeIdResolver(SerialNameResolver.class)
 public sealed interface ApiError
         permits ClusterError,
                 DeliveryError,
@@ -52,12 +55,5 @@ public sealed interface ApiError
 
     default ApiException asException() {
         return new ApiException(this);
-    }
-
-    /** Returns the record classes of all errors. */
-    static List<Class<?>> types() {
-        return Arrays.stream(ApiError.class.getPermittedSubclasses())
-                .flatMap(feature -> Arrays.stream(feature.getPermittedSubclasses()))
-                .toList();
     }
 }

@@ -9,9 +9,20 @@ import io.millrace.partition.replica.api.TransferFailure;
 import io.millrace.protocol.ClusterIdHeader;
 import io.millrace.protocol.v1.ErrorReason;
 import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
 
 /** An error of the controller, or of an operation on brokers and replicas. */
 public sealed interface ClusterError extends ApiError {
+    /** Returns the error for a failed transfer of a partition's leadership to a broker. */
+    static ApiError ofTransfer(String topic, int partition, int broker, TransferFailure failure) {
+        return switch (failure) {
+            case NO_LEADER -> new PartitionError.NoLeader(topic, partition, OptionalInt.empty(), Optional.empty());
+            case NO_RESPONSE -> new RequestError.OutcomeUnknown(topic, OptionalInt.of(partition), failure.text());
+            default -> new LeaderNotTransferred(topic, partition, broker, failure);
+        };
+    }
+
     @SerialName("unknown-broker")
     record UnknownBroker(int broker) implements ClusterError {
         @Override

@@ -11,6 +11,13 @@ import io.millrace.protocol.v1.ErrorReason;
 
 /** An error that concerns the name or the layout of a topic. */
 public sealed interface TopicError extends ApiError {
+    /** Returns the error for a replication factor that this number of brokers cannot provide. */
+    static TopicError ofReplicationFactor(int replicationFactor, int brokers) {
+        return replicationFactor > brokers
+                ? new TooFewBrokers(replicationFactor, brokers)
+                : new InvalidReplicationFactor(replicationFactor, brokers);
+    }
+
     /**
      * The topic does not exist.
      *

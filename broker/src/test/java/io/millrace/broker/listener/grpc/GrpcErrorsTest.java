@@ -28,6 +28,7 @@ import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.Rejections;
 import java.io.IOException;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -595,6 +596,18 @@ class GrpcErrorsTest {
         assertThat(CommonMessages.decode(CommonMessages.encode(row.apiError()))).isEqualTo(row.apiError());
     }
 
+    @Test
+    void errorOfACoordinatorHasTheBytesOfRelease3() {
+        var later = new RecordError.InvalidRecord(2, new RecordError.EmptyBatch(), List.of());
+        ApiError error = new RecordError.InvalidRecord(1, new TopicError.UnknownTopic("a"), List.of(later));
+
+        assertThat(HexFormat.of()
+                        .formatHex(CommonMessages.encode(error).getCbor().toByteArray()))
+                .isEqualTo("bf64747970656e696e76616c69642d7265636f726465696e64657801656361757365bf64747970656d756e6b6e"
+                        + "6f776e2d746f70696365746f7069636161ff656c6174657281bf64747970656e696e76616c69642d7265636f72"
+                        + "6465696e64657802656361757365bf64747970656b656d7074792d6261746368ff656c6174657280ffff");
+    }
+
     /** An exception here would make the coordinator load its log again. */
     @Test
     void nameThatIsTruncatedInsideASurrogatePairCanBeEncoded() {
@@ -640,7 +653,10 @@ class GrpcErrorsTest {
                 table().stream().map(row -> row.apiError().getClass()).collect(Collectors.toSet());
         Set<ErrorReason> reasons = table().stream().map(Row::reason).collect(Collectors.toSet());
 
-        assertThat(errorTypes).containsExactlyInAnyOrderElementsOf(ApiError.types());
+        assertThat(errorTypes)
+                .containsExactlyInAnyOrderElementsOf(Arrays.stream(ApiError.class.getPermittedSubclasses())
+                        .flatMap(feature -> Arrays.stream(feature.getPermittedSubclasses()))
+                        .toList());
         assertThat(reasons)
                 .containsExactlyInAnyOrderElementsOf(Arrays.stream(ErrorReason.values())
                         .filter(reason ->

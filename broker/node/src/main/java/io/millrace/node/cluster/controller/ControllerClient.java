@@ -7,6 +7,7 @@ import akka.actor.typed.javadsl.AskPattern;
 import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.common.pacing.Backoff;
+import io.millrace.controller.Release3Serializer;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.Grant;
@@ -15,7 +16,6 @@ import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ListEdits;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.SecurityChange;
-import io.millrace.controller.metadata.SecurityRejection;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.WorkBacklog;
@@ -23,11 +23,8 @@ import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.ClusterError;
 import io.millrace.node.error.RequestError;
-import io.millrace.node.error.SecurityError;
 import io.millrace.node.error.TopicError;
 import io.millrace.protocol.OffsetGaps;
-import io.millrace.protocol.security.Operation;
-import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.standby.ClusterRole;
 import java.time.Duration;
 import java.util.List;
@@ -371,22 +368,11 @@ public final class ControllerClient {
                         timeout,
                         (millis, replyTo) -> new ControllerCommand.ChangeSecurity(id, change, millis, replyTo))
                 .thenAccept(reply -> {
-                    if (reply instanceof ControllerReply.SecurityChangeRejected rejected) {
-                        throw securityError(rejected.reason(), user).asException();
+                    if (reply instanceof ControllerReply.Failed failed) {
+                        throw Release3Serializer.withUser(failed.error(), user).asException();
                     }
                     expect(ControllerReply.Changed.class, NO_TOPIC, reply);
                 });
-    }
-
-    private static ApiError securityError(SecurityRejection reason, String user) {
-        return switch (reason) {
-            case UNKNOWN_USER -> new SecurityError.UnknownUser(user);
-            case USER_EXISTS -> new SecurityError.UserAlreadyExists(user);
-            case LAST_SUPER_USER -> new SecurityError.LastSuperUser(user);
-            case SUPER_USER_REQUIRED -> new SecurityError.SuperUserRequired();
-            case TOO_MANY_USERS, TOO_MANY_ACLS, TOO_MANY_REVOCATIONS, TOO_MANY_QUOTAS ->
-                new RequestError.InvalidRequest("request", reason.text());
-        };
     }
 
     /** Returns the controller's current state, or fails with an {@link ApiException}. */
@@ -580,10 +566,11 @@ public final class ControllerClient {
 
     /** Returns whether this response to a retry could be caused by the success of an earlier attempt. */
     private static boolean mayResultFromEarlierAttempt(ControllerReply reply) {
-        return reply instanceof ControllerReply.TopicExists
-                || reply instanceof ControllerReply.Rejected
-                || reply instanceof ControllerReply.UnknownTopic
-                || reply instanceof ControllerReply.UnknownBroker;
+        return reply instanceof ControllerReply.Failed failed
+                && (failed.error() instanceof TopicError.TopicAlreadyExists
+                        || failed.error() instanceof TopicError.UnknownTopic
+                        || failed.error() instanceof ClusterError.ReassignmentRefused
+                        || failed.error() instanceof ClusterError.UnknownBroker);
     }
 
     private static ApiException outcomeUnknown(String topic, String problem) {
@@ -593,59 +580,18 @@ public final class ControllerClient {
     /**
      * Casts a reply to the expected type.
      *
+     * @param topic the topic to report if the outcome is unknown, or {@link #NO_TOPIC}
      * @throws ApiException if the reply is an error
      */
-    private static <T extends ControllerReply> T expect(Class<T> success, String topic, ControllerReply reply) {
+    static <T extends ControllerReply> T expect(Class<T> success, String topic, ControllerReply reply) {
         if (success.isInstance(reply)) {
             return success.cast(reply);
-        }
-        throw toApiError(topic, reply).asException();
-    }
-
-    /**
-     * Converts an error reply of the controller.
-     *
-     * @param topic the topic to report if the outcome is unknown, or {@link #NO_TOPIC}
-     */
-    static ApiError toApiError(String topic, ControllerReply reply) {
-        if (reply instanceof ControllerReply.InvalidTopicName r) {
-            return new TopicError.InvalidTopicName(r.name(), r.problem());
-        } else if (reply instanceof ControllerReply.InvalidPartitions r) {
-            return new TopicError.InvalidPartitions(r.partitions(), r.limit());
-        } else if (reply instanceof ControllerReply.InvalidReplicationFactor r) {
-            return r.replicationFactor() > r.brokers()
-                    ? new TopicError.TooFewBrokers(r.replicationFactor(), r.brokers())
-                    : new TopicError.InvalidReplicationFactor(r.replicationFactor(), r.brokers());
-        } else if (reply instanceof ControllerReply.InvalidTopicSettings r) {
-            return new RequestError.InvalidRequest("settings", r.problem());
-        } else if (reply instanceof ControllerReply.InvalidAssignment r) {
-            return new RequestError.InvalidRequest("assignment", r.problem());
-        } else if (reply instanceof ControllerReply.TopicExists r) {
-            return new TopicError.TopicAlreadyExists(r.name());
-        } else if (reply instanceof ControllerReply.UnknownTopic r) {
-            return new TopicError.UnknownTopic(r.name());
-        } else if (reply instanceof ControllerReply.UnknownPartition r) {
-            return new TopicError.UnknownPartition(r.topic(), r.partition(), r.partitions());
-        } else if (reply instanceof ControllerReply.UnknownBroker r) {
-            return new ClusterError.UnknownBroker(r.brokerId());
-        } else if (reply instanceof ControllerReply.Rejected r) {
-            return new ClusterError.ReassignmentRefused(r.problem());
-        } else if (reply instanceof ControllerReply.NotAuthorized r) {
-            Resource resource = r.grant().resource();
-            Operation operation = r.grant().operations().stream().findFirst().orElse(Operation.ALL);
-            return new SecurityError.NotAuthorized(
-                    operation.name(), resource.type().name(), resource.name());
-        } else if (reply instanceof ControllerReply.VoterChangeRejected r) {
-            return new ClusterError.VoterChangeRefused(r.problem());
-        } else if (reply instanceof ControllerReply.Unavailable r) {
-            return new ClusterError.ControllerUnavailable(r.problem());
+        } else if (reply instanceof ControllerReply.Failed failed) {
+            throw failed.error().asException();
+        } else if (reply instanceof ControllerReply.Unavailable unavailable) {
+            throw new ClusterError.ControllerUnavailable(unavailable.problem()).asException();
         } else if (reply instanceof ControllerReply.OutcomeUnknown) {
-            return new RequestError.OutcomeUnknown(
-                    topic, OptionalInt.empty(), "the controller lost its quorum before the change was committed");
-        } else if (reply instanceof ControllerReply.InvalidBrokerSettings r) {
-            return new RequestError.InvalidRequest("settings", r.problem());
-        } else if (reply instanceof ControllerReply.InvalidRequest r) {
-            return new RequestError.InvalidRequest("request", r.problem());
+            throw outcomeUnknown(topic, "the controller lost its quorum before the change was committed");
         }
         throw new IllegalStateException("unexpected reply: " + reply);
     }

@@ -8,11 +8,8 @@ import io.millrace.controller.api.ControllerReply;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.ClusterError;
-import io.millrace.node.error.PartitionError;
 import io.millrace.node.error.RequestError;
-import io.millrace.partition.replica.api.TransferFailure;
 import java.time.Duration;
-import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
@@ -37,11 +34,7 @@ public final class LeaderTransferClient {
                         timeout,
                         new RequestError.OutcomeUnknown(
                                 topic, OptionalInt.of(partition), "the controller did not respond in time"))
-                .thenAccept(reply -> {
-                    if (!(reply instanceof ControllerReply.LeaderTransferred)) {
-                        throw toApiError(reply).asException();
-                    }
-                });
+                .thenAccept(reply -> ControllerClient.expect(ControllerReply.LeaderTransferred.class, topic, reply));
     }
 
     /**
@@ -53,12 +46,8 @@ public final class LeaderTransferClient {
                         replyTo -> new ControllerCommand.RebalanceLeaders(dryRun, replyTo),
                         timeout,
                         new ClusterError.ControllerUnavailable("the controller is not responding"))
-                .thenApply(reply -> {
-                    if (reply instanceof ControllerReply.LeadersPlanned planned) {
-                        return planned;
-                    }
-                    throw toApiError(reply).asException();
-                });
+                .thenApply(reply -> ControllerClient.expect(
+                        ControllerReply.LeadersPlanned.class, ControllerClient.NO_TOPIC, reply));
     }
 
     private CompletionStage<ControllerReply> ask(
@@ -71,18 +60,5 @@ public final class LeaderTransferClient {
                     }
                     return reply;
                 });
-    }
-
-    private static ApiError toApiError(ControllerReply reply) {
-        if (reply instanceof ControllerReply.LeaderNotTransferred r && r.reason() == TransferFailure.NO_LEADER) {
-            return new PartitionError.NoLeader(r.topic(), r.partition(), OptionalInt.empty(), Optional.empty());
-        } else if (reply instanceof ControllerReply.LeaderNotTransferred r
-                && r.reason() == TransferFailure.NO_RESPONSE) {
-            return new RequestError.OutcomeUnknown(
-                    r.topic(), OptionalInt.of(r.partition()), r.reason().text());
-        } else if (reply instanceof ControllerReply.LeaderNotTransferred r) {
-            return new ClusterError.LeaderNotTransferred(r.topic(), r.partition(), r.brokerId(), r.reason());
-        }
-        return ControllerClient.toApiError(ControllerClient.NO_TOPIC, reply);
     }
 }

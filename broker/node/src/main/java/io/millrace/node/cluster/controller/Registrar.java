@@ -10,6 +10,7 @@ import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.common.pacing.Backoff;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
+import io.millrace.node.error.RequestError;
 import java.time.Duration;
 
 /**
@@ -116,7 +117,8 @@ public final class Registrar extends AbstractBehavior<Registrar.Command> {
                             + wrong.expected() + ": check millrace.data-dir and millrace.cluster.seeds");
         } else if (reply instanceof ControllerReply.BrokerIdTaken taken) {
             return onIdTaken(taken);
-        } else if (reply instanceof ControllerReply.InvalidRequest invalid) {
+        } else if (reply instanceof ControllerReply.Failed failed
+                && failed.error() instanceof RequestError.InvalidRequest invalid) {
             return refuse("the controller rejected this broker: " + invalid.problem());
         } else if (reply instanceof ControllerReply.Unavailable unavailable) {
             return retry(unavailable.problem());

@@ -11,17 +11,25 @@ import io.millrace.common.dispatch.Tenant;
 import io.millrace.common.memory.MemoryPool;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.metadata.SecurityChange;
+import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.ClusterError;
 import io.millrace.node.error.RequestError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.error.TopicError;
+import io.millrace.protocol.security.Principal;
 import io.millrace.testing.Await;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** Tests the client against a probe controller that does not always respond. */
 class ControllerClientTest {
@@ -111,11 +119,20 @@ class ControllerClientTest {
         assertThat(expectRetry().idMax()).isEqualTo(100);
     }
 
-    @Test
-    void unknownTopicOnRetryMeansUnknownOutcome() {
+    static Stream<ApiError> errorsThatAnEarlierAttemptCanCause() {
+        return Stream.of(
+                new TopicError.UnknownTopic("orders"),
+                new TopicError.TopicAlreadyExists("orders"),
+                new ClusterError.UnknownBroker(9),
+                new ClusterError.ReassignmentRefused("orders-0 is not being reassigned"));
+    }
+
+    @ParameterizedTest
+    @MethodSource("errorsThatAnEarlierAttemptCanCause")
+    void errorOnRetryMeansUnknownOutcome(ApiError error) {
         CompletableFuture<Void> deleted = client.delete("orders", LONG).toCompletableFuture();
         next(); // succeeds, but the response is lost
-        expectRetry().replyTo().tell(new ControllerReply.UnknownTopic("orders"));
+        expectRetry().replyTo().tell(new ControllerReply.Failed(error));
 
         assertThatThrownBy(deleted::join)
                 .hasRootCauseInstanceOf(ApiException.class)
@@ -125,10 +142,37 @@ class ControllerClientTest {
     }
 
     @Test
+    void otherErrorOnRetryIsReturnedUnchanged() {
+        ApiError error = new SecurityError.NotAuthorized("DELETE", "TOPIC", "orders");
+        CompletableFuture<Void> deleted = client.delete("orders", LONG).toCompletableFuture();
+        next(); // lost
+        expectRetry().replyTo().tell(new ControllerReply.Failed(error));
+
+        assertThatThrownBy(deleted::join).rootCause().hasFieldOrPropertyWithValue("error", error);
+    }
+
+    @Test
+    void errorFromAControllerOfRelease3GetsTheNameOfTheUser() {
+        var requester = new SecurityChange.Requester(Principal.user("admin"), List.of());
+        CompletableFuture<Void> deleted = client.changeSecurity(
+                        new SecurityChange.DeleteUser(requester, "ann"), "ann", LONG)
+                .toCompletableFuture();
+
+        controller
+                .expectMessageClass(ControllerCommand.ChangeSecurity.class, LONG)
+                .replyTo()
+                .tell(new ControllerReply.Failed(new SecurityError.UnknownUser("")));
+
+        assertThatThrownBy(deleted::join)
+                .rootCause()
+                .hasFieldOrPropertyWithValue("error", new SecurityError.UnknownUser("ann"));
+    }
+
+    @Test
     void errorOnFirstAttemptIsReturnedUnchanged() {
         CompletableFuture<Void> deleted = client.delete("orders", LONG).toCompletableFuture();
 
-        next().replyTo().tell(new ControllerReply.UnknownTopic("orders"));
+        next().replyTo().tell(new ControllerReply.Failed(new TopicError.UnknownTopic("orders")));
 
         assertThatThrownBy(deleted::join).rootCause().isInstanceOfSatisfying(ApiException.class, e -> assertThat(
                         e.error())
