@@ -15,8 +15,8 @@ import io.millrace.node.routing.LeaderDirectory;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.partition.hosting.ReplicaContext;
-import io.millrace.partition.hosting.ReplicaOwner;
 import io.millrace.partition.hosting.ReplicaSharding;
+import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.hosting.Scrubber;
 import io.millrace.partition.replica.ReplicaSpec;
 import io.millrace.partition.replica.api.LeaderObserved;
@@ -70,7 +70,7 @@ public final class ReplicaRegistry {
 
         boolean isBootstrapMember(ReplicaId id, TopicMetadata topic);
 
-        Behavior<ReplicaMessage> behavior(ReplicaId id, TopicMetadata topic, ReplicaOwner owner);
+        Behavior<ReplicaMessage> behavior(ReplicaId id, TopicMetadata topic, ReplicaSupervisor supervisor);
     }
 
     /**
@@ -255,7 +255,7 @@ public final class ReplicaRegistry {
             return Optional.empty();
         }
         OpenLogs logs = resources.openLogs();
-        new ClosedLog(filesOf(id)).checkOwner(logs.ownerOf(id), logs.boundOf(id));
+        new ClosedLog(filesOf(id)).checkIdentity(logs.logIdentityOf(id), logs.boundOf(id));
         return Optional.of(SegmentedLog.open(filesOf(id), resources.log(), OffsetReader.recordBatches()));
     }
 
