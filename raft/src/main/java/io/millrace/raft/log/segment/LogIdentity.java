@@ -6,7 +6,7 @@ import java.util.zip.CRC32C;
 
 /**
  * The replica that a log belongs to, as recorded at the end of each {@link SegmentHeader}. It has its own checksum,
- * because a segment can be created without an owner, and these bytes are then filled in later.
+ * because a segment can be created without an identity, and these bytes are then filled in later.
  *
  * @param cluster a hash of the id with which the cluster was bootstrapped. A disaster recovery does not change it.
  * @param groupId the low 32 bits of the group's id, which is the topic id of a partition
