@@ -2,6 +2,7 @@ package io.millrace.controller.metadata;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.controller.Failures;
 import io.millrace.controller.Samples;
 import io.millrace.controller.quorum.MetadataView;
 import java.util.List;
@@ -57,7 +58,7 @@ class FeatureLevelTest {
 
         assertRejected(upgrade(1), "never lowered");
         assertRejected(register(2, 1, 1), "install a newer release");
-        assertRejected(register(3, 3, 4), "run release 2.2.0");
+        assertRejected(register(3, 3, 4), "run release 3.0.0");
     }
 
     @Test
@@ -75,11 +76,11 @@ class FeatureLevelTest {
 
     @Test
     void lowLevelStopsABrokerOnlyOnceItHasCaughtUpWithABootstrappedCluster() {
-        apply(upgrade(3));
-        assertThat(conflict(/* caughtUp= */ false)).isEmpty();
-        assertThat(conflict(/* caughtUp= */ true)).get().asString().contains("feature level 3", "run release 2.2.0");
-
         apply(upgrade(4));
+        assertThat(conflict(/* caughtUp= */ false)).isEmpty();
+        assertThat(conflict(/* caughtUp= */ true)).get().asString().contains("feature level 4", "run release 3.0.0");
+
+        apply(upgrade(5));
         assertThat(conflict(/* caughtUp= */ true)).isEmpty();
 
         metadata = Samples.cluster();
@@ -100,7 +101,7 @@ class FeatureLevelTest {
     private void apply(MetadataCommand... commands) {
         for (MetadataCommand command : commands) {
             Applied applied = metadata.apply(metadata.appliedIndex() + 1, command);
-            assertThat(applied.result()).isNotInstanceOf(MetadataResult.Invalid.class);
+            assertThat(applied.result()).isNotInstanceOf(MetadataResult.Rejected.class);
             metadata = applied.next();
         }
     }
@@ -109,7 +110,7 @@ class FeatureLevelTest {
         long index = metadata.appliedIndex() + 1;
         Applied applied = metadata.apply(index, command);
         assertThat(applied.result())
-                .isInstanceOf(MetadataResult.Invalid.class)
+                .satisfies(Failures.invalid("request"))
                 .asString()
                 .contains(problem);
         assertThat(applied.next()).isEqualTo(metadata.skip(index));
