@@ -8,9 +8,8 @@ import io.grpc.stub.MetadataUtils;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.RouteAdmin;
 import io.millrace.client.admin.SecurityAdmin;
-import io.millrace.client.admin.recovery.BackupAdmin;
-import io.millrace.client.admin.recovery.StandbyAdmin;
 import io.millrace.client.admin.schema.SchemaAdmin;
+import io.millrace.client.common.CallOptions;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
@@ -24,11 +23,9 @@ import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.consumer.TypedConsumer;
 import io.millrace.client.internal.admin.DefaultAdmin;
-import io.millrace.client.internal.admin.DefaultBackupAdmin;
 import io.millrace.client.internal.admin.DefaultRouteAdmin;
 import io.millrace.client.internal.admin.DefaultSchemaAdmin;
 import io.millrace.client.internal.admin.DefaultSecurityAdmin;
-import io.millrace.client.internal.admin.DefaultStandbyAdmin;
 import io.millrace.client.internal.consumer.DefaultConsumer;
 import io.millrace.client.internal.consumer.DefaultPartitionImporter;
 import io.millrace.client.internal.consumer.DefaultPartitionReader;
@@ -73,6 +70,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
@@ -433,11 +431,51 @@ public final class MillraceClient implements AutoCloseable {
      * @throws IllegalArgumentException if the method is a stream
      */
     public <Q, R> R call(MethodDescriptor<Q, R> method, Q request) {
+        return call(method, request, CallOptions.DEFAULT);
+    }
+
+    /**
+     * Like {@link #call(MethodDescriptor, Object)}, with other retries or longer timeouts.
+     *
+     * @param method a method of a generated class such as {@code BackupServiceGrpc}
+     * @param request the request message
+     * @param options the retries and timeouts
+     * @param <Q> the type of the request
+     * @param <R> the type of the response
+     * @return the response message
+     * @throws MillraceException if the call fails; OUTCOME_UNKNOWN means that a change may have been applied
+     * @throws IllegalArgumentException if the method is a stream
+     */
+    public <Q, R> R call(MethodDescriptor<Q, R> method, Q request, CallOptions options) {
+        requireUnary(method);
+        return Futures.await(caller.send(method, request, options));
+    }
+
+    /**
+     * Starts a call of a unary RPC on one broker, without retries. It does not block, so that a caller can reach all
+     * brokers at once.
+     *
+     * @param address the address of the broker
+     * @param method a method of a generated class such as {@code StandbyServiceGrpc}
+     * @param request the request message
+     * @param timeout how long to wait for the response
+     * @param <Q> the type of the request
+     * @param <R> the type of the response
+     * @return a future of the response, which fails with a {@link MillraceException}. It completes on one of the
+     *     client's threads, so dependent stages should not block
+     * @throws IllegalArgumentException if the method is a stream
+     */
+    public <Q, R> CompletableFuture<R> callAsync(
+            HostPort address, MethodDescriptor<Q, R> method, Q request, Duration timeout) {
+        requireUnary(method);
+        return caller.callOnce(address, method, request, timeout);
+    }
+
+    private static void requireUnary(MethodDescriptor<?, ?> method) {
         if (method.getType() != MethodDescriptor.MethodType.UNARY) {
             throw new IllegalArgumentException(
                     method.getFullMethodName() + " is a stream; use a producer, a consumer or a queue instead");
         }
-        return Futures.await(caller.send(method, request));
     }
 
     /**
@@ -474,27 +512,6 @@ public final class MillraceClient implements AutoCloseable {
      */
     public SchemaAdmin schemas() {
         return new DefaultSchemaAdmin(caller);
-    }
-
-    /**
-     * Returns the operations that export and import a cluster's state.
-     *
-     * @return a view that uses this client's connections
-     */
-    public BackupAdmin backups() {
-        return new DefaultBackupAdmin(
-                caller, security(), settings, (partition, offset, options) -> new DefaultPartitionReader(
-                                partition, settings, caller)
-                        .fetchUnthrottled(offset, options));
-    }
-
-    /**
-     * Returns the operations on the cluster's role as a primary or a standby.
-     *
-     * @return a view that uses this client's connections
-     */
-    public StandbyAdmin standby() {
-        return new DefaultStandbyAdmin(caller);
     }
 
     /**

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.NewTopic;
+import io.millrace.client.common.CallOptions;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.Consumer;
@@ -18,13 +19,18 @@ import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.v1.GroupServiceGrpc;
+import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests partition readers, administration and broker discovery. */
 @Timeout(30)
@@ -126,14 +132,20 @@ class MillraceClientTest {
                         Duration.ofSeconds(3).toNanos(), Duration.ofSeconds(4).toNanos());
     }
 
-    @Test
-    void currentTopicIgnoresTheViewOfALaggingBroker() {
-        cluster.createTopic("created", 1);
-        cluster.staleTopics.put("created", Optional.empty());
-        cluster.staleTopics.put("deleted", Optional.of(cluster.describe("created")));
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3})
+    void changeThatIsRetriedLikeAReadMovesOnFromFrozenBrokers(int responsive) {
+        IntStream.rangeClosed(1, 3).filter(id -> id != responsive).forEach(id -> cluster.broker(id)
+                .freeze());
+        var request = ResetOffsetsRequest.newBuilder().setOffset(7);
+        request.addPartitionsBuilder().setTopic("orders").addPartitions(0);
 
-        assertThat(fixture.client.backups().currentTopic("created")).isPresent();
-        assertThat(fixture.client.backups().currentTopic("deleted")).isEmpty();
+        try (MillraceClient client = fixture.client(Duration.ofMillis(250))) {
+            var response =
+                    client.call(GroupServiceGrpc.getResetOffsetsMethod(), request.build(), CallOptions.RETRY_LIKE_READ);
+
+            assertThat(response.getOffsets(0).getAfter()).isEqualTo(7);
+        }
     }
 
     @Test

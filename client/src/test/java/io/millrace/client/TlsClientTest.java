@@ -93,7 +93,7 @@ class TlsClientTest {
                 server("other.example", 600) + "," + server("127.0.0.1", -60) + "," + server("127.0.0.1", 600);
         for (int i = 0; i < 5; i++) { // Each client starts with a random broker.
             try (MillraceClient client = builder(addresses).build()) {
-                assertThat(client.security().identity().principal().name()).isEqualTo("alice");
+                assertThat(principalOf(client)).isEqualTo("User:alice");
             }
         }
     }
@@ -108,9 +108,9 @@ class TlsClientTest {
         });
         try (MillraceClient client =
                 builder(server("127.0.0.1", 600)).credentials(tokens).build()) {
-            assertThat(client.security().identity().principal().name()).isEqualTo("alice");
+            assertThat(principalOf(client)).isEqualTo("User:alice");
 
-            MillraceException failure = catchThrowableOfType(MillraceException.class, client.security()::identity);
+            MillraceException failure = catchThrowableOfType(MillraceException.class, () -> principalOf(client));
             assertThat(failure.errorCode()).isEqualTo(ErrorCode.NOT_AUTHENTICATED);
             assertThat(failure).hasMessageNotContaining("secret");
             assertThat(calls).hasValue(3);
@@ -162,5 +162,10 @@ class TlsClientTest {
                 // The client has reset the connection, or the test has ended.
             }
         }
+    }
+
+    private static String principalOf(MillraceClient client) {
+        return client.call(SecurityServiceGrpc.getGetIdentityMethod(), GetIdentityRequest.getDefaultInstance())
+                .getPrincipal();
     }
 }

@@ -20,6 +20,8 @@ import io.millrace.copy.backup.PrunePlan;
 import io.millrace.copy.backup.RestoreJournal;
 import io.millrace.copy.backup.RestoreRun;
 import io.millrace.copy.backup.TransferProgress;
+import io.millrace.protocol.v1.GetIdentityRequest;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.DateTimeException;
@@ -71,7 +73,8 @@ public final class BackupCommands extends CommandGroup {
         @Override
         protected final void run(MillraceClient client) {
             // The listings of other users silently omit what they may not see.
-            if (!client.security().identity().superUser()) {
+            if (!client.call(SecurityServiceGrpc.getGetIdentityMethod(), GetIdentityRequest.getDefaultInstance())
+                    .getSuperUser()) {
                 throw new CliException("only a super user can create or restore a backup; check `millrace whoami`");
             }
             transfer(client, new TransferProgress(console, bytesPerSecond));

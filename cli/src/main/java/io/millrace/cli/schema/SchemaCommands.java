@@ -1,23 +1,37 @@
 package io.millrace.cli.schema;
 
+import com.google.protobuf.Message;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ExitStatus;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.schema.SchemaAdmin;
 import io.millrace.client.admin.schema.SchemaSource;
+import io.millrace.client.common.CallOptions;
+import io.millrace.protocol.protobuf.SchemaConfigConversions;
+import io.millrace.protocol.v1.AlterSchemaConfigRequest;
+import io.millrace.protocol.v1.CheckSchemaRequest;
+import io.millrace.protocol.v1.DeleteSubjectRequest;
+import io.millrace.protocol.v1.GetSchemaConfigRequest;
+import io.millrace.protocol.v1.GetSchemaRequest;
+import io.millrace.protocol.v1.GetSubjectVersionRequest;
+import io.millrace.protocol.v1.ListSubjectVersionsRequest;
+import io.millrace.protocol.v1.ListSubjectVersionsResponse;
+import io.millrace.protocol.v1.RegisterSchemaRequest;
+import io.millrace.protocol.v1.SchemaConfigResponse;
+import io.millrace.protocol.v1.SchemaDefinition;
+import io.millrace.protocol.v1.SchemaServiceGrpc;
 import io.millrace.schema.Schemas;
 import java.io.BufferedInputStream;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -53,8 +67,8 @@ public final class SchemaCommands extends CommandGroup {
             super(console);
         }
 
-        final void print(JsonObject object, Object text) {
-            console.report(json ? object.line() : text.toString());
+        final void print(Message response, Object text) {
+            console.report(json ? Json.line(response) : text.toString());
         }
 
         final int parseVersion(String text) {
@@ -87,13 +101,13 @@ public final class SchemaCommands extends CommandGroup {
             super(console);
         }
 
-        final SchemaSource read() {
+        final SchemaDefinition read() {
             SchemaSource.Type language = type == null ? typeOfFile() : type;
-            List<SchemaSource.Reference> used = new ArrayList<>();
+            var schema = SchemaDefinition.newBuilder().setType(SchemaDefinition.Type.valueOf(language.name()));
             references.forEach((name, target) -> {
                 String[] parts = target.split(":(?=([0-9]+|latest)$)", 2);
                 int version = parts.length == 1 ? SchemaAdmin.LATEST : parseVersion(parts[1]);
-                used.add(new SchemaSource.Reference(name, parts[0], version));
+                schema.addReferencesBuilder().setName(name).setSubject(parts[0]).setVersion(version);
             });
             // Without the buffer, readNBytes fails on a named pipe in Java 17.
             try (InputStream in =
@@ -102,7 +116,7 @@ public final class SchemaCommands extends CommandGroup {
                 if (in.read() >= 0) {
                     throw new CliException(file + " exceeds " + text.length + " bytes; split it with --reference");
                 }
-                return new SchemaSource(language, new String(text, StandardCharsets.UTF_8), used);
+                return schema.setText(new String(text, StandardCharsets.UTF_8)).build();
             } catch (IOException e) {
                 throw new CliException("cannot read the schema: " + e.getMessage());
             }
@@ -132,12 +146,24 @@ public final class SchemaCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            var versions = client.schemas().list(subject, deleted);
+            var request =
+                    ListSubjectVersionsRequest.newBuilder().setSubject(subject).setIncludeDeleted(deleted);
+            var all = ListSubjectVersionsResponse.newBuilder();
+            do {
+                var page = client.call(SchemaServiceGrpc.getListSubjectVersionsMethod(), request.build());
+                all.addAllVersions(page.getVersionsList());
+                request.setPageToken(page.getNextPageToken());
+            } while (!request.getPageToken().isEmpty());
             Table table = new Table("SUBJECT", "VERSION", "ID", "TYPE", "DELETED");
-            for (var it : versions) {
-                table.row(Text.printable(it.subject()), it.version(), it.id(), it.type(), it.deleted() ? "yes" : "-");
+            for (var it : all.getVersionsList()) {
+                table.row(
+                        Text.printable(it.getSubject()),
+                        it.getVersion(),
+                        it.getId(),
+                        it.getSchema().getType(),
+                        it.getDeleted() ? "yes" : "-");
             }
-            print(JsonObject.of("versions", versions), table);
+            print(all.build(), table);
         }
     }
 
@@ -161,11 +187,17 @@ public final class SchemaCommands extends CommandGroup {
             if (subject.isEmpty() == (id == 0)) {
                 throw usageError("select the schema either with SUBJECT or with --id");
             }
-            var found = id == 0 ? client.schemas().version(subject, parseVersion(version)) : null;
-            var schema =
-                    client.schemas().schema(found == null ? id : found.id()).source();
-            JsonObject object = found == null ? JsonObject.of("id", id) : JsonObject.of(found);
-            print(object.withAll(schema), schema.text().stripTrailing() + "\n");
+            if (id == 0) {
+                var request = GetSubjectVersionRequest.newBuilder()
+                        .setSubject(subject)
+                        .setVersion(parseVersion(version));
+                var found = client.call(SchemaServiceGrpc.getGetSubjectVersionMethod(), request.build());
+                print(found, found.getSchema().getText().stripTrailing() + "\n");
+            } else {
+                var request = GetSchemaRequest.newBuilder().setId(id);
+                var found = client.call(SchemaServiceGrpc.getGetSchemaMethod(), request.build());
+                print(found, found.getSchema().getDefinition().getText().stripTrailing() + "\n");
+            }
         }
     }
 
@@ -177,8 +209,12 @@ public final class SchemaCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            var added = client.schemas().register(subject, read());
-            print(JsonObject.of(added), subject + " version " + added.version() + " has id " + added.id() + "\n");
+            var request = RegisterSchemaRequest.newBuilder()
+                    .setSubject(subject)
+                    .setSchema(read())
+                    .build();
+            var added = client.call(SchemaServiceGrpc.getRegisterSchemaMethod(), request, CallOptions.RETRY_LIKE_READ);
+            print(added, subject + " version " + added.getVersion() + " has id " + added.getId() + "\n");
         }
     }
 
@@ -201,10 +237,12 @@ public final class SchemaCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            problems = client.schemas().check(subject, read());
+            var request = CheckSchemaRequest.newBuilder().setSubject(subject).setSchema(read());
+            var response = client.call(SchemaServiceGrpc.getCheckSchemaMethod(), request.build());
+            problems = response.getProblemsList();
             StringBuilder text = new StringBuilder(problems.isEmpty() ? "compatible\n" : "incompatible:\n");
             problems.forEach(problem -> text.append("  " + Text.printable(problem) + "\n"));
-            print(JsonObject.of("compatible", problems.isEmpty()).with("problems", problems), text);
+            print(response, text);
         }
     }
 
@@ -229,8 +267,12 @@ public final class SchemaCommands extends CommandGroup {
         @Override
         protected void run(MillraceClient client) {
             int selected = version == null ? SchemaAdmin.ALL : parseVersion(version);
-            List<Integer> deleted = client.schemas().delete(subject, selected, permanent);
-            print(JsonObject.of("versions", deleted), "deleted versions " + deleted + " of " + subject + "\n");
+            var request = DeleteSubjectRequest.newBuilder()
+                    .setSubject(subject)
+                    .setVersion(selected)
+                    .setPermanent(permanent);
+            var deleted = client.call(SchemaServiceGrpc.getDeleteSubjectMethod(), request.build());
+            print(deleted, "deleted versions " + deleted.getVersionsList() + " of " + subject + "\n");
         }
     }
 
@@ -265,18 +307,27 @@ public final class SchemaCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            SchemaAdmin.Settings settings;
+            SchemaConfigResponse settings = changes.isEmpty() && reset.isEmpty()
+                    ? client.call(
+                            SchemaServiceGrpc.getGetSchemaConfigMethod(),
+                            GetSchemaConfigRequest.newBuilder()
+                                    .setSubject(subject)
+                                    .build())
+                    : client.call(
+                            SchemaServiceGrpc.getAlterSchemaConfigMethod(), change(), CallOptions.RETRY_LIKE_READ);
+            Table table = new Table("SETTING", "EFFECTIVE", "CONFIGURED");
+            Map<String, String> configured = SchemaConfigConversions.toMap(settings.getConfigured());
+            SchemaConfigConversions.toMap(settings.getEffective())
+                    .forEach((name, value) -> table.row(name, value, configured.getOrDefault(name, "-")));
+            print(settings, table);
+        }
+
+        private AlterSchemaConfigRequest change() {
             try {
-                settings = changes.isEmpty() && reset.isEmpty()
-                        ? client.schemas().settings(subject)
-                        : client.schemas().alterSettings(subject, changes, reset, force);
+                return SchemaConfigConversions.toRequest(subject, changes, reset, force);
             } catch (IllegalArgumentException e) {
                 throw usageError(String.valueOf(e.getMessage()), e);
             }
-            Table table = new Table("SETTING", "EFFECTIVE", "CONFIGURED");
-            Map<String, String> configured = settings.configured();
-            settings.effective().forEach((name, value) -> table.row(name, value, configured.getOrDefault(name, "-")));
-            print(JsonObject.of(settings), table);
         }
     }
 }

@@ -5,20 +5,25 @@ import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ExitStatus;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.SecurityAdmin.AclCheck;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.protobuf.AclConversions;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Acl.PatternType;
 import io.millrace.protocol.security.Acl.Permission;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.CheckAclRequest;
+import io.millrace.protocol.v1.CheckAclResponse;
+import io.millrace.protocol.v1.ListAclsResponse;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -234,7 +239,9 @@ public final class AclCommands extends CommandGroup {
                     .filter(acl -> named.isEmpty() || named.stream().anyMatch(acl::appliesTo))
                     .toList();
             if (json) {
-                console.print(JsonObject.of("acls", acls).line());
+                var selected = ListAclsResponse.newBuilder();
+                acls.forEach(acl -> selected.addAcls(AclConversions.toProto(acl)));
+                console.print(Json.line(selected.build()));
                 return;
             }
             Table table = new Table("RESOURCE", "NAME", "PATTERN", "PRINCIPAL", "HOST", "OPERATION", "PERMISSION");
@@ -295,20 +302,25 @@ public final class AclCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            AclCheck decision = client.security()
-                    .checkAcl(principal, host, operation, resources.resources().get(0));
-            allowed = decision.allowed();
+            Resource resource = resources.resources().get(0);
+            CheckAclRequest request = CheckAclRequest.newBuilder()
+                    .setPrincipal(Objects.toString(principal, ""))
+                    .setHost(host)
+                    .setOperation(AclConversions.toProto(operation))
+                    .setResourceType(AclConversions.toProto(resource.type()))
+                    .setResourceName(resource.name())
+                    .build();
+            CheckAclResponse decision = client.call(SecurityServiceGrpc.getCheckAclMethod(), request);
+            allowed = decision.getAllowed();
             if (json) {
-                console.report(JsonObject.of(decision).withoutNulls().line());
+                console.report(Json.line(decision));
                 return;
             }
             String user = principal == null ? "the caller" : principal.toString();
-            String reason = decision.rule()
-                    .map(rule -> " by the rule " + rule)
-                    .orElse(
-                            decision.superUser()
-                                    ? ": " + user + " is a super user"
-                                    : ": no rule allows it for " + user);
+            String withoutRule =
+                    decision.getSuperUser() ? ": " + user + " is a super user" : ": no rule allows it for " + user;
+            String reason =
+                    decision.hasRule() ? " by the rule " + AclConversions.fromProto(decision.getRule()) : withoutRule;
             console.report((allowed ? "allowed" : "denied") + reason + "\n");
         }
 

@@ -3,13 +3,16 @@ package io.millrace.cli.security;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
 import io.millrace.protocol.ByteSize;
+import io.millrace.protocol.protobuf.QuotaConversions;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.QuotaEntity;
+import io.millrace.protocol.v1.ListQuotasRequest;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
@@ -244,14 +247,9 @@ public final class QuotaCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            Map<QuotaEntity, Quota> quotas = client.security().listAllQuotas();
-            console.print(json ? toJson(quotas).line() : table(quotas));
-        }
-
-        private static JsonObject toJson(Map<QuotaEntity, Quota> quotas) {
-            return JsonObject.of("quotas", quotas.entrySet(), quota -> JsonObject.of(quota.getKey())
-                    .withAll(quota.getValue())
-                    .withoutNulls());
+            var response =
+                    client.call(SecurityServiceGrpc.getListQuotasMethod(), ListQuotasRequest.getDefaultInstance());
+            console.print(json ? Json.line(response) : table(QuotaConversions.byEntity(response)));
         }
     }
 

@@ -2,15 +2,19 @@ package io.millrace.cli.security;
 
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
+import io.millrace.protocol.protobuf.CertificateConversions;
 import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Pem;
+import io.millrace.protocol.v1.ListRevokedCertificatesRequest;
+import io.millrace.protocol.v1.RevokeCertificateRequest;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
+import io.millrace.protocol.v1.UnrevokeCertificateRequest;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.cert.X509Certificate;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -74,7 +78,10 @@ final class RevocationCommands {
 
         @Override
         protected void run(MillraceClient client) {
-            client.security().revokeCertificate(certificate, force);
+            var request = RevokeCertificateRequest.newBuilder()
+                    .setCertificate(CertificateConversions.toProto(certificate))
+                    .setForce(force);
+            client.call(SecurityServiceGrpc.getRevokeCertificateMethod(), request.build());
             console.report("revoked certificate " + certificate.serialNumber() + "\n");
         }
     }
@@ -87,7 +94,9 @@ final class RevocationCommands {
 
         @Override
         protected void run(MillraceClient client) {
-            client.security().unrevokeCertificate(certificate);
+            var request =
+                    UnrevokeCertificateRequest.newBuilder().setCertificate(CertificateConversions.toProto(certificate));
+            client.call(SecurityServiceGrpc.getUnrevokeCertificateMethod(), request.build());
             console.report("certificate " + certificate.serialNumber() + " is not revoked\n");
         }
     }
@@ -103,11 +112,14 @@ final class RevocationCommands {
 
         @Override
         protected void run(MillraceClient client) {
-            List<CertificateId> revoked = client.security().listRevokedCertificates();
+            var response = client.call(
+                    SecurityServiceGrpc.getListRevokedCertificatesMethod(),
+                    ListRevokedCertificatesRequest.getDefaultInstance());
             Table table = new Table("SERIAL", "ISSUER");
-            revoked.forEach(
-                    entry -> table.row(entry.serialNumber(), entry.issuer().isEmpty() ? "*" : entry.issuer()));
-            console.print(json ? JsonObject.of("certificates", revoked).line() : table.toString());
+            response.getCertificatesList()
+                    .forEach(entry ->
+                            table.row(entry.getSerialNumber(), entry.getIssuer().isEmpty() ? "*" : entry.getIssuer()));
+            console.print(json ? Json.line(response) : table.toString());
         }
     }
 }

@@ -2,12 +2,16 @@ package io.millrace.cli.security;
 
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.UsageReport;
 import io.millrace.protocol.ByteSize;
-import java.util.OptionalLong;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.v1.CapacityShare;
+import io.millrace.protocol.v1.ListUsageRequest;
+import io.millrace.protocol.v1.ListUsageResponse;
+import io.millrace.protocol.v1.OwnerUsage;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -27,31 +31,33 @@ final class UsageCommand extends ClientCommand {
 
     @Override
     protected void run(MillraceClient client) {
-        UsageReport report = client.security().usage();
-        console.print(json ? JsonObject.of(report).line() : tables(report));
+        ListUsageResponse report =
+                client.call(SecurityServiceGrpc.getListUsageMethod(), ListUsageRequest.getDefaultInstance());
+        console.print(json ? Json.line(report) : tables(report));
     }
 
-    private static String tables(UsageReport report) {
+    private static String tables(ListUsageResponse report) {
         Table storage = new Table("PRINCIPAL", "STORED", "QUOTA", "PERCENT");
         Table shares = new Table("PRINCIPAL", "CAPACITY", "USED", "FAIR SHARE", "PERCENT");
-        for (UsageReport.Owner owner : report.owners()) {
-            OptionalLong quota = owner.storageQuotaBytes();
+        for (OwnerUsage owner : report.getOwnersList()) {
+            Principal principal = Principal.ofOwner(owner.getPrincipal());
+            long quota = owner.getStorageQuotaBytes();
             storage.row(
-                    owner.principal(),
-                    ByteSize.format(owner.storedBytes()),
-                    quota.isPresent() ? ByteSize.format(quota.getAsLong()) : "-",
-                    quota.isPresent() ? percent(owner.storedBytes(), quota.getAsLong()) : "-");
-            for (UsageReport.Share share : owner.capacities()) {
+                    principal,
+                    ByteSize.format(owner.getStoredBytes()),
+                    owner.hasStorageQuotaBytes() ? ByteSize.format(quota) : "-",
+                    owner.hasStorageQuotaBytes() ? percent(owner.getStoredBytes(), quota) : "-");
+            for (CapacityShare share : owner.getCapacitiesList()) {
                 shares.row(
-                        owner.principal(),
-                        share.name(),
-                        amount(share.name(), share.used()),
-                        amount(share.name(), share.fairShare()),
-                        percent(share.used(), share.fairShare()));
+                        principal,
+                        share.getName(),
+                        amount(share.getName(), share.getUsed()),
+                        amount(share.getName(), share.getFairShare()),
+                        percent(share.getUsed(), share.getFairShare()));
             }
         }
         return "Storage in the whole cluster, with all replicas:\n" + storage + "\nCapacities on broker "
-                + report.brokerId() + " and its coordinators (partitions: the whole cluster):\n" + shares;
+                + report.getBrokerId() + " and its coordinators (partitions: the whole cluster):\n" + shares;
     }
 
     private static String amount(String capacity, long value) {

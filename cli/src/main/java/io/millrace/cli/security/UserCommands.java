@@ -4,13 +4,15 @@ import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Secrets;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.UserListing;
+import io.millrace.protocol.v1.AlterUserRequest;
+import io.millrace.protocol.v1.ListUsersRequest;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import java.nio.file.Path;
-import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -129,7 +131,10 @@ public final class UserCommands extends CommandGroup {
         @Override
         protected void run(MillraceClient client) {
             String password = promptForPassword || passwordFile != null ? newPassword() : null;
-            client.security().alterUser(name, password, superUser);
+            var request = AlterUserRequest.newBuilder().setName(name);
+            Optional.ofNullable(password).ifPresent(request::setPassword);
+            Optional.ofNullable(superUser).ifPresent(request::setSuperUser);
+            client.call(SecurityServiceGrpc.getAlterUserMethod(), request.build());
             if (password != null) {
                 console.print("changed the password of " + name + "\n");
             }
@@ -172,16 +177,10 @@ public final class UserCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            List<UserListing> users = client.security().listUsers();
-            if (!json) {
-                Table table = new Table("USER", "SUPER USER");
-                users.forEach(user -> table.row(user.name(), user.superUser() ? "yes" : "-"));
-                console.print(table.toString());
-                return;
-            }
-            console.print(
-                    JsonObject.of("users", users, user -> JsonObject.of(user).without("mechanisms"))
-                            .line());
+            var response = client.call(SecurityServiceGrpc.getListUsersMethod(), ListUsersRequest.getDefaultInstance());
+            Table table = new Table("USER", "SUPER USER");
+            response.getUsersList().forEach(user -> table.row(user.getName(), user.getSuperUser() ? "yes" : "-"));
+            console.print(json ? Json.line(response) : table.toString());
         }
     }
 }

@@ -2,10 +2,12 @@ package io.millrace.cli.security;
 
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.SecurityAdmin.Identity;
 import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.v1.GetIdentityRequest;
+import io.millrace.protocol.v1.GetIdentityResponse;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -25,15 +27,16 @@ public final class WhoAmICommand extends ClientCommand {
 
     @Override
     protected void run(MillraceClient client) {
-        Identity identity = client.security().identity();
+        GetIdentityResponse identity =
+                client.call(SecurityServiceGrpc.getGetIdentityMethod(), GetIdentityRequest.getDefaultInstance());
         if (json) {
-            console.print(JsonObject.of(identity).line());
-        } else if (identity.principal().equals(Principal.ANONYMOUS)
-                && identity.mechanism().equals("none")) {
-            console.print(identity.principal() + " (security is disabled)\n");
+            console.print(Json.line(identity));
+        } else if (identity.getPrincipal().equals(Principal.ANONYMOUS.toString())
+                && identity.getMechanism().equals("none")) {
+            console.print(identity.getPrincipal() + " (security is disabled)\n");
         } else {
-            console.print(identity.principal() + " (" + identity.mechanism()
-                    + (identity.superUser() ? ", super user" : "") + ")\n");
+            console.print(identity.getPrincipal() + " (" + identity.getMechanism()
+                    + (identity.getSuperUser() ? ", super user" : "") + ")\n");
         }
     }
 }

@@ -6,12 +6,12 @@ import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.millrace.cli.records.JsonRecordParser;
 import io.millrace.cli.records.RecordDecoder;
 import io.millrace.cli.records.RecordFormat;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Json;
-import io.millrace.cli.support.JsonObject;
 import io.millrace.client.admin.schema.SchemaSource;
 import io.millrace.client.admin.schema.SchemaVersion;
 import io.millrace.client.producer.ProducerRecord;
@@ -53,20 +53,19 @@ final class ExportFormat {
     private ExportFormat() {}
 
     static String line(Schema schema) {
-        return JsonObject.of("type", "schema")
-                .with("version", schema.version())
-                .with("source", schema.source())
-                .line();
+        ObjectNode line = JSON.createObjectNode().put("type", "schema");
+        line.set("version", JSON.valueToTree(schema.version()));
+        line.set("source", JSON.valueToTree(schema.source()));
+        return line + "\n";
     }
 
     static String line(TopicPartition partition, StoredRecord record, ExportSink.Writer writer) {
         return Json.line(out -> {
             out.writeStartObject();
-            JsonObject.of("topic", partition.topic())
-                    .with("partition", partition.partition())
-                    .with("offset", record.offset())
-                    .with("timestampMillis", record.timestampMillis())
-                    .writeFields(out);
+            out.writeStringField("topic", partition.topic());
+            out.writeNumberField("partition", partition.partition());
+            out.writeNumberField("offset", record.offset());
+            out.writeNumberField("timestampMillis", record.timestampMillis());
             if (writer != ExportSink.Writer.CLIENT) {
                 out.writeStringField("writer", writer.name());
             }
@@ -81,19 +80,19 @@ final class ExportFormat {
         boolean undecided = message.getState() == ScheduledState.SCHEDULED_STATE_PREPARED;
         return Json.line(out -> {
             out.writeStartObject();
-            JsonObject.of("type", "scheduled")
-                    .with("id", message.getId())
-                    .withAll(new TopicPartition(message.getTopic(), message.getPartition()))
-                    .with("deliverAtMillis", message.getDeliverAtMillis())
-                    .with("producerGroup", undecided ? message.getProducerGroup() : "")
-                    .writeFields(out);
+            out.writeStringField("type", "scheduled");
+            out.writeStringField("id", message.getId());
+            out.writeStringField("topic", message.getTopic());
+            out.writeNumberField("partition", message.getPartition());
+            out.writeNumberField("deliverAtMillis", message.getDeliverAtMillis());
+            out.writeStringField("producerGroup", undecided ? message.getProducerGroup() : "");
             RecordFormat.writeContent(out, record.key(), record.value(), record.headers(), RecordDecoder.RAW);
             out.writeEndObject();
         });
     }
 
     static String lastLine(long items) {
-        return JsonObject.of("type", "end").with("items", items).line();
+        return JSON.createObjectNode().put("type", "end").put("items", items) + "\n";
     }
 
     /** Visits the items in order. Throws a {@link CliException} at an invalid line, or at an early end. */

@@ -4,9 +4,10 @@ import io.millrace.cli.mirror.MirrorOptions;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.recovery.StandbyAdmin.Status;
 import io.millrace.copy.mirror.SourceOptions;
 import io.millrace.copy.standby.ClusterPair;
+import io.millrace.copy.standby.StandbyClient;
+import io.millrace.protocol.v1.DescribeStandbyResponse;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
@@ -44,16 +45,16 @@ abstract class StandbyCommand extends ClientCommand {
         return new MirrorOptions();
     }
 
-    abstract void run(ClusterPair pair, Status own);
+    abstract void run(ClusterPair pair, DescribeStandbyResponse own);
 
     @Override
     protected final void run(MillraceClient client) {
         selection().validate(this);
-        Status own = client.standby().describe();
+        DescribeStandbyResponse own = new StandbyClient(client).describe();
         SourceOptions options =
-                selection().forSource(from.isEmpty() ? own.role().peer().address() : from, config, timeout());
+                selection().forSource(from.isEmpty() ? own.getRole().getPeerAddress() : from, config, timeout());
         try (var pair = new ClusterPair(
-                client, own, version -> newCopierClient(own.clusterId(), version), options, expectedId, console)) {
+                client, own, version -> newCopierClient(own.getClusterId(), version), options, expectedId, console)) {
             options.explainFailures(() -> run(pair, own));
         }
     }

@@ -3,13 +3,13 @@ package io.millrace.cli.standby;
 import io.millrace.cli.mirror.MirrorOptions;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
-import io.millrace.client.admin.recovery.StandbyAdmin.Status;
 import io.millrace.copy.standby.ClusterPair;
 import io.millrace.copy.standby.Copier;
 import io.millrace.copy.standby.Failback;
 import io.millrace.copy.standby.Failover;
 import io.millrace.copy.standby.Promotion;
 import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.protocol.v1.DescribeStandbyResponse;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.Optional;
@@ -78,7 +78,7 @@ public final class StandbyCommands extends CommandGroup {
         }
 
         @Override
-        void run(ClusterPair pair, Status own) {
+        void run(ClusterPair pair, DescribeStandbyResponse own) {
             new Copier(pair, waits, recopy).run(dryRun);
         }
     }
@@ -111,7 +111,7 @@ public final class StandbyCommands extends CommandGroup {
         }
 
         @Override
-        void run(ClusterPair pair, Status own) {
+        void run(ClusterPair pair, DescribeStandbyResponse own) {
             new Promotion(pair, dryRun).run(ignoresProblems);
         }
     }
@@ -170,10 +170,11 @@ public final class StandbyCommands extends CommandGroup {
         }
 
         @Override
-        void run(ClusterPair pair, Status own) {
+        void run(ClusterPair pair, DescribeStandbyResponse own) {
             Path export = file != null
                     ? file
-                    : Path.of("failover-" + own.clusterId() + "-" + own.role().epoch() + ".jsonl");
+                    : Path.of("failover-" + own.getClusterId() + "-"
+                            + own.getRole().getEpoch() + ".jsonl");
             new Failover(pair, offsetGap, dropped, keepsAll, new ExportFile(export, console)).run(dryRun);
         }
     }
@@ -206,7 +207,7 @@ public final class StandbyCommands extends CommandGroup {
         }
 
         @Override
-        void run(ClusterPair pair, Status own) {
+        void run(ClusterPair pair, DescribeStandbyResponse own) {
             new Failback(pair, Optional.ofNullable(file).map(it -> new ExportFile(it, console)), dryRun).run();
         }
     }
@@ -227,7 +228,7 @@ public final class StandbyCommands extends CommandGroup {
         }
 
         @Override
-        void run(ClusterPair pair, Status own) {
+        void run(ClusterPair pair, DescribeStandbyResponse own) {
             new Promotion(pair, dryRun).undo(force);
         }
     }

@@ -1,14 +1,19 @@
 package io.millrace.cli.standby;
 
+import static io.millrace.copy.standby.StandbyMessages.roleOf;
+
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.JsonObject;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.recovery.StandbyAdmin;
+import io.millrace.copy.standby.StandbyClient;
+import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.CopierReport;
+import io.millrace.protocol.v1.CopierProgress;
+import io.millrace.protocol.v1.DescribeStandbyResponse;
 import java.util.Locale;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -34,65 +39,56 @@ public final class StatusCommand extends ClientCommand {
 
     @Override
     protected void run(MillraceClient client) {
-        StandbyAdmin.Status status = client.standby().status();
-        console.print(json ? toJson(status) : toText(status));
+        DescribeStandbyResponse status = new StandbyClient(client).status();
+        console.print(json ? Json.line(status) : toText(status));
     }
 
-    static String toJson(StandbyAdmin.Status status) {
-        ClusterRole role = status.role();
-        return JsonObject.of("clusterId", status.clusterId())
-                .with("role", role.kind())
-                .with("epoch", role.epoch())
-                .with("peer", role.version() == 0 ? null : role.peer())
-                .with("copierRunning", isCopying(status))
-                .with("reportAgeMillis", status.copier().map(report -> status.reportAge()))
-                .with("progress", status.copier())
-                .line();
-    }
-
-    static String toText(StandbyAdmin.Status status) {
-        ClusterRole role = status.role();
-        Table facts = new Table("Cluster:", status.clusterId())
+    static String toText(DescribeStandbyResponse status) {
+        ClusterRole role = roleOf(status);
+        Table facts = new Table("Cluster:", status.getClusterId())
                 .row("Role:", role.kind())
                 .row("Epoch:", role.epoch());
         facts.row("Peer:", role.version() == 0 ? "none" : role.peer());
         String details = "";
         if (role.kind() == ClusterRole.Kind.STANDBY) {
             facts.row(
-                    "Copier:",
-                    isCopying(status)
-                            ? "running"
-                            : "no report for " + seconds(status.reportAge().toMillis()));
-            details = status.copier().map(report -> describe(report, facts)).orElse("");
+                    "Copier:", isCopying(status) ? "running" : "no report for " + seconds(status.getReportAgeMillis()));
+            details = status.hasProgress() ? describe(status.getProgress(), facts) : "";
         }
         return facts + details + "\n" + advice(status) + "\n";
     }
 
     /** Adds the totals to the table, and returns the partitions and problems. */
-    private static String describe(CopierReport report, Table facts) {
-        facts.row("Lag:", Text.records(report.lagRecords()) + " at the last contact")
-                .row("Last contact:", seconds(report.contactAgeMillis()) + " ago")
+    private static String describe(CopierProgress report, Table facts) {
+        facts.row("Lag:", Text.records(report.getLagRecords()) + " at the last contact")
+                .row("Last contact:", seconds(report.getContactAgeMillis()) + " ago")
                 .row(
                         "Checkpoint:",
-                        report.caughtUp() ? seconds(report.stateAgeMillis()) + " old" : "none since the copier started")
+                        report.getCaughtUp()
+                                ? seconds(report.getStateAgeMillis()) + " old"
+                                : "none since the copier started")
                 .row(
                         "Transactions:",
-                        report.atomic()
+                        report.getAtomic()
                                 ? "whole or absent after a failover"
                                 : "a failover can split them, because the primary is a Kafka or the copier is"
                                         + " of release 2.1.0");
-        var worst = report.partitions().stream()
-                .filter(it -> it.lag() > 0)
+        var worst = report.getPartitionsList().stream()
+                .filter(it -> it.getSourceEnd() > it.getCopiedEnd())
                 .limit(PARTITIONS_SHOWN)
                 .toList();
         Table partitions = new Table("PARTITION", "COPIED END", "PRIMARY END", "LAG");
-        worst.forEach(it -> partitions.row(it.partition(), it.copiedEnd(), it.sourceEnd(), it.lag()));
-        report.problems().forEach(problem -> facts.row("Problem:", problem));
+        worst.forEach(it -> partitions.row(
+                new TopicPartition(it.getTopic(), it.getPartition()),
+                it.getCopiedEnd(),
+                it.getSourceEnd(),
+                it.getSourceEnd() - it.getCopiedEnd()));
+        report.getProblemsList().forEach(problem -> facts.row("Problem:", problem));
         return worst.isEmpty() ? "" : "\n" + partitions;
     }
 
-    private static String advice(StandbyAdmin.Status status) {
-        return switch (status.role().kind()) {
+    private static String advice(DescribeStandbyResponse status) {
+        return switch (roleOf(status).kind()) {
             case PRIMARY -> "This cluster accepts writes. To see the lag of a standby, run this command there.";
             case STANDBY ->
                 (isCopying(status)
@@ -101,7 +97,7 @@ public final class StatusCommand extends ClientCommand {
                         + " If the primary is lost, run 'millrace standby failover'.";
             case PROMOTING ->
                 "A switch is unfinished. Unless it is still running, repeat 'millrace standby "
-                        + (status.role().offsetGap() == 0 ? "promote'." : "failover'.");
+                        + (roleOf(status).offsetGap() == 0 ? "promote'." : "failover'.");
             case DEMOTED ->
                 "This cluster is read-only. If the peer is the primary, run 'millrace standby failback' here.\n"
                         + "Otherwise repeat 'millrace standby promote' there, or run 'millrace standby resume' here.";
@@ -110,10 +106,10 @@ public final class StatusCommand extends ClientCommand {
         };
     }
 
-    private static boolean isCopying(StandbyAdmin.Status status) {
-        return status.role().kind() == ClusterRole.Kind.STANDBY
-                && status.copier().isPresent()
-                && status.reportAge().toMillis() < CopierReport.SILENCE_MILLIS_MAX;
+    private static boolean isCopying(DescribeStandbyResponse status) {
+        return roleOf(status).kind() == ClusterRole.Kind.STANDBY
+                && status.hasProgress()
+                && status.getReportAgeMillis() < CopierReport.SILENCE_MILLIS_MAX;
     }
 
     private static String seconds(long millis) {

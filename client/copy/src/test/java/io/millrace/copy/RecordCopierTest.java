@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.FakeCluster;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.recovery.BackupAdmin.LogBounds;
 import io.millrace.copy.checkpoint.Checkpoints.Partition;
+import io.millrace.copy.log.LogBounds;
 import io.millrace.copy.log.RecordCopier;
 import io.millrace.copy.log.RecordSource;
 import io.millrace.protocol.v1.Checkpoint.Log;

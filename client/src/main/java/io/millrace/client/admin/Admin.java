@@ -198,6 +198,14 @@ public interface Admin {
     List<TopicDescription> listTopics(boolean includeInternal);
 
     /**
+     * Lists the topics with a linearizable read, which needs a majority of the metadata voters.
+     *
+     * @return the topics after every change that completed before the call, except the internal ones
+     * @throws MillraceException for a common error
+     */
+    List<TopicDescription> currentTopics();
+
+    /**
      * Describes a topic, including the offsets, sizes and in-sync replicas that its partitions' leaders report.
      *
      * @param name the topic's name

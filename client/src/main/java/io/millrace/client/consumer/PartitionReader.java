@@ -1,6 +1,7 @@
 package io.millrace.client.consumer;
 
 import io.millrace.client.common.MillraceException;
+import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -65,4 +66,16 @@ public interface PartitionReader {
      *     with CORRUPT_BATCH if a batch is damaged
      */
     CompletableFuture<FetchedRecords> fetch(long offset, FetchOptions options);
+
+    /**
+     * Reads stored batches, including transaction markers, for a tool that copies logs. It needs a super user, and no
+     * quota applies. Unlike the other methods, it blocks.
+     *
+     * @param topicId the id of the topic, or 0 for any
+     * @param offset the first offset to read
+     * @param options the limits and the isolation level
+     * @return whole, encoded record batches, whose checksums have not been verified
+     * @throws MillraceException UNKNOWN_TOPIC if the topic has another id, or OFFSET_OUT_OF_RANGE
+     */
+    Bytes readBatches(long topicId, long offset, FetchOptions options);
 }

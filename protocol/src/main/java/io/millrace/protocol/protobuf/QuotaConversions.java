@@ -4,10 +4,15 @@ import com.google.protobuf.Message;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.QuotaEntity;
 import io.millrace.protocol.v1.AlterQuotaRequest;
+import io.millrace.protocol.v1.ListQuotasResponse;
 import io.millrace.protocol.v1.QuotaListing;
+import java.util.Collections;
 import java.util.OptionalDouble;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * The conversions between quotas and their protobuf messages.
@@ -38,6 +43,14 @@ public final class QuotaConversions {
     /** Returns the listing of a quota. */
     public static QuotaListing toListing(QuotaEntity entity, Quota quota) {
         return copy(toRequest(entity, quota), QuotaListing.newBuilder()).build();
+    }
+
+    /** Returns the quotas with and without a client id, as an unmodifiable map. */
+    public static SortedMap<QuotaEntity, Quota> byEntity(ListQuotasResponse response) {
+        SortedMap<QuotaEntity, Quota> quotas = new TreeMap<>();
+        Stream.concat(response.getQuotasList().stream(), response.getClientQuotasList().stream())
+                .forEach(listing -> quotas.put(entity(listing), limits(listing)));
+        return Collections.unmodifiableSortedMap(quotas);
     }
 
     /** Returns the entity of a listing. */

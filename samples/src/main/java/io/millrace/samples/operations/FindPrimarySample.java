@@ -2,7 +2,9 @@ package io.millrace.samples.operations;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.MillraceException;
-import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.protocol.v1.DescribeStandbyRequest;
+import io.millrace.protocol.v1.StandbyRole;
+import io.millrace.protocol.v1.StandbyServiceGrpc;
 import io.millrace.samples.Sample;
 import java.time.Duration;
 import java.util.List;
@@ -20,11 +22,14 @@ public final class FindPrimarySample {
                     .bootstrap(cluster)
                     .firstContactTimeout(Duration.ofSeconds(3))
                     .build()) {
-                ClusterRole role = client.standby().status().role();
+                StandbyRole role = client.call(
+                                StandbyServiceGrpc.getDescribeStandbyMethod(),
+                                DescribeStandbyRequest.getDefaultInstance())
+                        .getRole();
                 // A primary that was cut off during a failover still accepts writes, but has the lower epoch.
-                if (role.acceptsWrites() && role.epoch() > epoch) {
+                if (role.getKind() == StandbyRole.Kind.PRIMARY && role.getEpoch() > epoch) {
                     primary = cluster;
-                    epoch = role.epoch();
+                    epoch = role.getEpoch();
                 }
             } catch (MillraceException e) {
                 System.out.println("Skipping " + cluster + ": " + e.getMessage());

@@ -3,7 +3,6 @@ package io.millrace.samples.operations;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.TopicChange;
 import io.millrace.client.admin.TopicDescription;
-import io.millrace.client.admin.UsageReport;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
@@ -16,6 +15,10 @@ import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.GetIdentityRequest;
+import io.millrace.protocol.v1.ListUsageRequest;
+import io.millrace.protocol.v1.OwnerUsage;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.samples.Sample;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -70,7 +73,9 @@ public final class SecuritySample {
                 try {
                     long offset = producer.sendSync(ProducerRecord.of(TOPIC, Bytes.utf8("hello")))
                             .offset();
-                    System.out.println(writer.security().identity().principal() + " wrote offset " + offset);
+                    var identity = writer.call(
+                            SecurityServiceGrpc.getGetIdentityMethod(), GetIdentityRequest.getDefaultInstance());
+                    System.out.println(identity.getPrincipal() + " wrote offset " + offset);
                     return;
                 } catch (MillraceException e) {
                     if (attempt == 10 || e.isOutcomeUnknown()) {
@@ -100,8 +105,9 @@ public final class SecuritySample {
         Sample.require(topic.owner().equals(Optional.of(user)), "the writer owns the topic");
 
         // The brokers measure once a second, so the topic may not be counted yet.
-        for (UsageReport.Owner owner : admin.security().usage().owners()) {
-            System.out.println(owner.principal() + " stores " + owner.storedBytes() + " bytes");
+        var usage = admin.call(SecurityServiceGrpc.getListUsageMethod(), ListUsageRequest.getDefaultInstance());
+        for (OwnerUsage owner : usage.getOwnersList()) {
+            System.out.println(owner.getPrincipal() + " stores " + owner.getStoredBytes() + " bytes");
         }
     }
 }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.collect.Maps;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.RouteDescription;
@@ -413,12 +414,11 @@ class BackupTest {
                 .hasValue(1);
         assertThat(to.admin().describeTopic("in").configs())
                 .isEqualTo(from.admin().describeTopic("in").configs());
-        assertThat(to.security().listQuotas().values())
-                .extracting(it -> it.connections().orElse(0))
-                .containsExactly(7, 9);
+        var userQuotas = Maps.filterKeys(to.security().listAllQuotas(), it -> !it.hasClientId())
+                .values();
+        assertThat(userQuotas).extracting(it -> it.connections().orElse(0)).containsExactly(7, 9);
         assertThat(to.admin().describeTopic("in").owner()).hasValue(Principal.user("alice"));
-        assertThat(to.security().listQuotas().values())
-                .anyMatch(it -> it.storageBytes().orElse(0) == 1 << 30);
+        assertThat(userQuotas).anyMatch(it -> it.storageBytes().orElse(0) == 1 << 30);
         var byClientId = new QuotaEntity("User:bob", "app");
         assertThat(to.security().listAllQuotas())
                 .containsEntry(byClientId, from.security().listAllQuotas().get(byClientId))

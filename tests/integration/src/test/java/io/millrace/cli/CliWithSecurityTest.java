@@ -61,7 +61,7 @@ class CliWithSecurityTest {
         change("user create carol");
         assertThat(cli(0, "whoami --user carol")).isEqualTo("User:carol (password)\n");
         change("user alter carol --super-user");
-        assertThat(json("user list").at("/users").toString()).contains("{\"name\":\"carol\",\"superUser\":true}");
+        assertThat(json("user list").at("/users").toString()).contains("{\"name\":\"carol\",\"superUser\":true,");
 
         cli(0, "user alter carol --no-super-user --new-password-file -", "another password\n");
         cluster.awaitMetadata();
@@ -150,11 +150,11 @@ class CliWithSecurityTest {
         change("quota remove dave");
         assertThat(change("quota set dave --client-id app --request-percentage 12.5 --mutation-rate 2"))
                 .containsPattern("User:dave +app .* 12.5% +2.0/s");
-        assertThat(json("quota list").at("/quotas/0/requestPercentage").asDouble())
+        assertThat(json("quota list").at("/clientQuotas/0/requestPercentage").asDouble())
                 .isEqualTo(12.5);
         assertThat(cli(1, "quota set --client-id app --connections 1")).contains("cannot be combined");
         change("quota remove dave --client-id app");
-        assertThat(json("quota list").path("quotas")).isEmpty();
+        assertThat(json("quota list").toString()).isEqualTo("{\"quotas\":[],\"clientQuotas\":[]}");
     }
 
     @Test

@@ -51,7 +51,7 @@ class SchemaToolsTest {
         run(SOURCE, 0, check, order("int"));
         register("checked", order("int"));
         run(SOURCE, 0, check, order("long"));
-        assertThat(run(SOURCE, 3, check + " --json", order("string"))).contains("\"compatible\":false", "amount");
+        assertThat(run(SOURCE, 3, check + " --json", order("string"))).contains("\"problems\":[\"", "amount");
         run(SOURCE, 1, check, "{");
         run(SOURCE, 2, "schema config checked --set compatibility=SOME", "");
         cli("schema config checked --set compatibility=NONE");

@@ -11,6 +11,8 @@ import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.security.SecurityDirectory;
+import io.millrace.protocol.v1.AlterUserRequest;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.testkit.MillraceExtension;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -61,7 +63,12 @@ class AclMigrationTest {
         source.admin().createTopic("orders", 1, 1);
         assertThat(cutOver(config)).startsWith("1 ").contains("DESCRIBE the cluster");
 
-        source.security().alterUser("mirror", null, true);
+        source.call(
+                SecurityServiceGrpc.getAlterUserMethod(),
+                AlterUserRequest.newBuilder()
+                        .setName("mirror")
+                        .setSuperUser(true)
+                        .build());
         Acl all = Acl.allow(ALICE, Operation.ALL, ORDERS);
         Acl denial = Acl.deny(ALICE, Operation.READ, ORDERS).fromHost("10.0.0.1");
         Acl revoked = Acl.allow(ALICE, Operation.READ, Resource.group("app-")).prefixed();

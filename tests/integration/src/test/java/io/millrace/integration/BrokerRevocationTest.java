@@ -2,11 +2,13 @@ package io.millrace.integration;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.client.admin.SecurityAdmin;
+import io.millrace.protocol.protobuf.CertificateConversions;
 import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Pem;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
+import io.millrace.protocol.v1.RevokeCertificateRequest;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.IOException;
@@ -32,14 +34,12 @@ class BrokerRevocationTest {
         try (EmbeddedCluster cluster =
                 EmbeddedCluster.startSecure(3, Map.of("millrace.security.tls.reload-interval", "100 ms"))) {
             SecurityDirectory files = cluster.securityFiles();
-            SecurityAdmin security = cluster.client().security();
             for (int id = 1; id <= 3; id++) {
                 CertificateId inUse = certificateOf(files, id);
-                assertThatThrownBy(() -> security.revokeCertificate(inUse, false))
-                        .hasMessageContaining("in use by broker " + id);
+                assertThatThrownBy(() -> revoke(cluster, inUse, false)).hasMessageContaining("in use by broker " + id);
             }
 
-            security.revokeCertificate(certificateOf(files, 3), true);
+            revoke(cluster, certificateOf(files, 3), true);
             awaitHealth(cluster, 3, health -> health.contains("CERTIFICATE_REVOKED"));
             awaitHealth(cluster, 1, health -> health.contains("BROKER_DOWN"));
 
@@ -47,6 +47,13 @@ class BrokerRevocationTest {
             awaitHealth(cluster, 3, health -> !health.contains("CERTIFICATE_REVOKED"));
             awaitHealth(cluster, 1, health -> !health.contains("BROKER_DOWN"));
         }
+    }
+
+    private static void revoke(EmbeddedCluster cluster, CertificateId certificate, boolean force) {
+        var request = RevokeCertificateRequest.newBuilder()
+                .setCertificate(CertificateConversions.toProto(certificate))
+                .setForce(force);
+        cluster.client().call(SecurityServiceGrpc.getRevokeCertificateMethod(), request.build());
     }
 
     private static CertificateId certificateOf(SecurityDirectory files, int brokerId) throws IOException {

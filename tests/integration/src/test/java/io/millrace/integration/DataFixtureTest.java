@@ -1,5 +1,6 @@
 package io.millrace.integration;
 
+import static io.millrace.copy.standby.StandbyMessages.roleOf;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -8,7 +9,6 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.RecoveryPlan;
 import io.millrace.client.admin.TopicChange;
 import io.millrace.client.admin.TransactionDescription;
-import io.millrace.client.admin.recovery.StandbyAdmin.SealTarget;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.FetchOptions;
@@ -21,6 +21,8 @@ import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueMessage;
 import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.copy.checkpoint.CheckpointClient;
+import io.millrace.copy.standby.StandbyClient;
+import io.millrace.copy.standby.StandbyMessages;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.Header;
@@ -170,7 +172,7 @@ class DataFixtureTest {
     }
 
     private static void checkRoleAndSeal(MillraceClient client) {
-        assertThat(client.standby().describe().role())
+        assertThat(roleOf(new StandbyClient(client).describe()))
                 .isEqualTo(new ClusterRole(Kind.PRIMARY, 2, 7, PEER, 0, "fixture"));
         sendToSealed(client, "new");
         assertThat(read(client, "sealed", GAP_END + 2)).containsExactly("0:common", "1000:later", "1001:new");
@@ -294,11 +296,10 @@ class DataFixtureTest {
         sendToSealed(client, "discarded");
         changeRole(client, Kind.DEMOTED, 0);
         long version = changeRole(client, Kind.FAILING_BACK, 1);
-        client.standby()
+        new StandbyClient(client)
                 .seal(
                         version,
-                        List.of(new SealTarget(
-                                new TopicPartition("sealed", 0), 1, GAP_END, List.of(), OptionalLong.empty())));
+                        List.of(StandbyMessages.gapSeal(new TopicPartition("sealed", 0), 1, GAP_END, List.of())));
         changeRole(client, Kind.STANDBY, 1);
         changeRole(client, Kind.PROMOTING, 1);
         changeRole(client, Kind.PRIMARY, 2);
@@ -331,9 +332,9 @@ class DataFixtureTest {
 
     /** Returns the new version of the role. */
     private static long changeRole(MillraceClient client, Kind kind, long epoch) {
-        ClusterRole current = client.standby().describe().role();
+        ClusterRole current = roleOf(new StandbyClient(client).describe());
         ClusterRole next = current.next(kind, "fixture").withEpoch(epoch).withPeer(PEER);
-        client.standby().changeRole(next);
+        new StandbyClient(client).changeRole(next);
         return next.version();
     }
 

@@ -8,7 +8,6 @@ import io.millrace.cli.MillraceCli;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.NewTopic;
-import io.millrace.client.admin.SecurityAdmin;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
@@ -23,6 +22,9 @@ import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
+import io.millrace.protocol.v1.GetIdentityRequest;
+import io.millrace.protocol.v1.GetIdentityResponse;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.testing.Await;
 import io.millrace.testing.ClusterLayout;
 import io.millrace.testing.Ports;
@@ -193,7 +195,7 @@ class NamedListenersTest {
                 client("mutual").tls(certificate).credentials(ADMIN),
                 client("tls").tls(certificate))) {
             try (var client = builder.build()) {
-                assertFails(client.security()::identity, ErrorCode.NOT_AUTHENTICATED);
+                assertFails(() -> identityOf(client), ErrorCode.NOT_AUTHENTICATED);
             }
         }
         assertThatThrownBy(() -> metadata("sasl", 12)).isInstanceOf(IOException.class);
@@ -202,8 +204,11 @@ class NamedListenersTest {
     @Test
     void anonymousClientIsAnOrdinaryUser() {
         try (var client = client("open").build()) {
-            assertThat(client.security().identity())
-                    .isEqualTo(new SecurityAdmin.Identity(Principal.ANONYMOUS, "anonymous", false));
+            assertThat(identityOf(client))
+                    .isEqualTo(GetIdentityResponse.newBuilder()
+                            .setPrincipal(Principal.ANONYMOUS.toString())
+                            .setMechanism("anonymous")
+                            .build());
             assertFails(() -> client.admin().describeTopic("private"), ErrorCode.NOT_AUTHORIZED);
             assertFails(client.admin()::listBrokers, ErrorCode.NOT_AUTHORIZED);
             assertThat(client.admin().describeCluster().brokers())
@@ -374,5 +379,9 @@ class NamedListenersTest {
     private static void assertFails(Runnable call, ErrorCode expected) {
         assertThatThrownBy(call::run).isInstanceOfSatisfying(MillraceException.class, e -> assertThat(e.errorCode())
                 .isEqualTo(expected));
+    }
+
+    private static GetIdentityResponse identityOf(MillraceClient client) {
+        return client.call(SecurityServiceGrpc.getGetIdentityMethod(), GetIdentityRequest.getDefaultInstance());
     }
 }

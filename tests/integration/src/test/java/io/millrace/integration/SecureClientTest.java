@@ -15,7 +15,6 @@ import com.nimbusds.jwt.JWTClaimsSet;
 import com.nimbusds.jwt.SignedJWT;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.SecurityAdmin;
-import io.millrace.client.admin.UserListing;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
@@ -29,12 +28,24 @@ import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.RecordMetadata;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.protobuf.AclConversions;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.CertificateAuthority;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
+import io.millrace.protocol.security.QuotaEntity;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.AclBinding;
+import io.millrace.protocol.v1.AlterUserRequest;
+import io.millrace.protocol.v1.CheckAclRequest;
+import io.millrace.protocol.v1.CheckAclResponse;
+import io.millrace.protocol.v1.GetIdentityRequest;
+import io.millrace.protocol.v1.GetIdentityResponse;
+import io.millrace.protocol.v1.ListAclsRequest;
+import io.millrace.protocol.v1.ListUsersRequest;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
+import io.millrace.protocol.v1.UserListing;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -46,7 +57,6 @@ import java.util.ArrayList;
 import java.util.Date;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Random;
@@ -108,22 +118,50 @@ class SecureClientTest {
         Principal user = Principal.user(name);
         Acl rule = Acl.allow(user, Operation.READ, Resource.topic(name)).prefixed();
         Quota quota = new Quota(OptionalLong.of(1000), OptionalLong.empty(), OptionalInt.of(5));
-        assertThat(security.identity())
-                .isEqualTo(new SecurityAdmin.Identity(Principal.user("admin"), "password", true));
+        assertThat(admin.call(SecurityServiceGrpc.getGetIdentityMethod(), GetIdentityRequest.getDefaultInstance()))
+                .isEqualTo(GetIdentityResponse.newBuilder()
+                        .setPrincipal("User:admin")
+                        .setMechanism("password")
+                        .setSuperUser(true)
+                        .build());
 
-        assertThat(security.createUser(name, PASSWORD).superUser()).isFalse();
+        security.createUser(name, PASSWORD);
         assertThat(errorOf(() -> security.createUser(name, PASSWORD))).isEqualTo(ErrorCode.USER_ALREADY_EXISTS);
         security.createAcls(List.of(rule));
         assertThat(security.alterQuota(user, quota)).isEqualTo(quota);
         cluster.awaitMetadata();
 
-        assertThat(security.listUsers()).extracting(UserListing::name).contains(name);
-        assertThat(security.listAcls(user, Resource.Type.TOPIC, name + "-x")).containsExactly(rule);
-        assertThat(security.checkAcl(user, Operation.READ, Resource.topic(name + "-x")))
-                .isEqualTo(new SecurityAdmin.AclCheck(true, false, Optional.of(rule)));
-        assertThat(security.listQuotas()).containsEntry(user, quota);
+        var users = admin.call(SecurityServiceGrpc.getListUsersMethod(), ListUsersRequest.getDefaultInstance());
+        assertThat(users.getUsersList())
+                .filteredOn(it -> it.getName().equals(name))
+                .extracting(UserListing::getSuperUser)
+                .containsExactly(false);
+        AclBinding binding = AclConversions.toProto(rule);
+        var filter = ListAclsRequest.newBuilder()
+                .setPrincipal(user.toString())
+                .setResourceType(AclBinding.ResourceType.TOPIC)
+                .setResourceName(name + "-x");
+        assertThat(admin.call(SecurityServiceGrpc.getListAclsMethod(), filter.build())
+                        .getAclsList())
+                .containsExactly(binding);
+        var check = CheckAclRequest.newBuilder()
+                .setPrincipal(user.toString())
+                .setOperation(AclBinding.Operation.READ)
+                .setResourceType(AclBinding.ResourceType.TOPIC)
+                .setResourceName(name + "-x");
+        assertThat(admin.call(SecurityServiceGrpc.getCheckAclMethod(), check.build()))
+                .isEqualTo(CheckAclResponse.newBuilder()
+                        .setAllowed(true)
+                        .setRule(binding)
+                        .build());
+        assertThat(security.listAllQuotas()).containsEntry(QuotaEntity.of(user), quota);
 
-        assertThat(security.alterUser(name, null, true).superUser()).isTrue();
+        var promotion =
+                AlterUserRequest.newBuilder().setName(name).setSuperUser(true).build();
+        assertThat(admin.call(SecurityServiceGrpc.getAlterUserMethod(), promotion)
+                        .getUser()
+                        .getSuperUser())
+                .isTrue();
         security.deleteAcls(List.of(rule));
         security.deleteUser(name);
         assertThat(security.listAcls()).doesNotContain(rule);

@@ -8,7 +8,6 @@ import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.BrokerHealth;
 import io.millrace.client.admin.NewTopic;
 import io.millrace.client.admin.TopicChange;
-import io.millrace.client.admin.UsageReport;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
@@ -27,6 +26,10 @@ import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.CapacityShare;
+import io.millrace.protocol.v1.ListUsageRequest;
+import io.millrace.protocol.v1.OwnerUsage;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.time.Duration;
@@ -125,11 +128,11 @@ class StorageQuotasTest {
             assertThat(consumer.poll(Duration.ofMinutes(1))).hasSize(1);
             consumer.commitSync();
         }
-        assertThat(tenant.security().usage().owners()).singleElement().satisfies(usage -> {
-            assertThat(usage.principal()).isEqualTo(user);
-            assertThat(usage.storageQuotaBytes()).hasValue(2 * RECORD_BYTES);
-            assertThat(usage.capacities())
-                    .extracting(UsageReport.Share::name)
+        assertThat(usage()).singleElement().satisfies(usage -> {
+            assertThat(usage.getPrincipal()).isEqualTo(user.toString());
+            assertThat(usage.getStorageQuotaBytes()).isEqualTo(2 * RECORD_BYTES);
+            assertThat(usage.getCapacitiesList())
+                    .extracting(CapacityShare::getName)
                     .contains("partitions", "active_replicas", "producer_state_bytes");
         });
 
@@ -231,7 +234,12 @@ class StorageQuotasTest {
     }
 
     private long storedBytes() {
-        return tenant.security().usage().owners().get(0).storedBytes();
+        return usage().get(0).getStoredBytes();
+    }
+
+    private List<OwnerUsage> usage() {
+        return tenant.call(SecurityServiceGrpc.getListUsageMethod(), ListUsageRequest.getDefaultInstance())
+                .getOwnersList();
     }
 
     private static long endOf(String topic) {

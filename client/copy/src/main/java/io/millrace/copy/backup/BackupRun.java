@@ -6,6 +6,8 @@ import com.google.common.collect.Lists;
 import com.google.protobuf.MessageLite;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.TransactionDescription;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.CopyListener;
 import io.millrace.copy.Tasks;
@@ -23,10 +25,12 @@ import io.millrace.copy.schema.RegistrySnapshot;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.protobuf.StandbyConversions;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.protocol.v1.Checkpoint.Log;
 import io.millrace.protocol.v1.Checkpoint.Topic;
 import io.millrace.protocol.v1.CreateAclsRequest;
+import io.millrace.protocol.v1.DescribeTopicRequest;
 import io.millrace.protocol.v1.ScheduledBackup;
 import io.millrace.protocol.v1.StandbyRole;
 import io.millrace.protocol.v1.StateEntry;
@@ -359,10 +363,25 @@ public final class BackupRun {
     }
 
     private boolean exists(Topic topic) {
-        return client.backups()
-                .currentTopic(topic.getName())
-                .filter(it -> it.uuid().toString().equals(topic.getUuid()))
-                .isPresent();
+        return currentUuid(client, topic.getName()).equals(Optional.of(topic.getUuid()));
+    }
+
+    /** Looks up a topic with a linearizable read, and returns empty if it does not exist. */
+    static Optional<String> currentUuid(MillraceClient client, String topic) {
+        var request = DescribeTopicRequest.newBuilder()
+                .setName(topic)
+                .setLinearizable(true)
+                .build();
+        try {
+            return Optional.of(client.call(AdminServiceGrpc.getDescribeTopicMethod(), request)
+                    .getTopic()
+                    .getUuid());
+        } catch (MillraceException e) {
+            if (e.errorCode() != ErrorCode.UNKNOWN_TOPIC) {
+                throw e;
+            }
+            return Optional.empty();
+        }
     }
 
     /** @param copied the copy from before the checkpoint, if there is one */
@@ -422,7 +441,7 @@ public final class BackupRun {
 
     /** Runs after the records are copied, so that it covers all their schema ids. */
     private @Nullable StoredFile saveSchemas() throws IOException {
-        return client.backups().currentTopic(TopicName.SCHEMAS).isPresent()
+        return currentUuid(client, TopicName.SCHEMAS).isPresent()
                 ? directory.write(RegistrySnapshot.read(client.schemas()))
                 : null;
     }

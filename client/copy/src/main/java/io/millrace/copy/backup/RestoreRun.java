@@ -23,7 +23,9 @@ import io.millrace.protocol.protobuf.QuotaConversions;
 import io.millrace.protocol.protobuf.StandbyConversions;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.v1.AclBinding;
+import io.millrace.protocol.v1.ListUsersRequest;
 import io.millrace.protocol.v1.ScheduledState;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.StateEntry;
 import java.io.IOException;
 import java.time.Duration;
@@ -115,7 +117,7 @@ public final class RestoreRun {
     public void check(List<SavedTopic> topics, StoredFile state) throws IOException {
         // Read the current metadata. The operator may just have deleted a topic in order to restore it again, and a
         // lagging broker would still list it.
-        client.backups().currentTopics().forEach(topic -> existingTopics.put(topic.name(), topic));
+        client.admin().currentTopics().forEach(topic -> existingTopics.put(topic.name(), topic));
         boolean resumes = existingTopics.containsKey(journal.topic());
         if (resumes) {
             journal.load();
@@ -161,7 +163,7 @@ public final class RestoreRun {
 
     private boolean hasSecurity() {
         try {
-            client.security().listUsers();
+            client.call(SecurityServiceGrpc.getListUsersMethod(), ListUsersRequest.getDefaultInstance());
             return true;
         } catch (MillraceException e) {
             if (e.errorCode() != ErrorCode.SECURITY_DISABLED) {
@@ -573,7 +575,7 @@ public final class RestoreRun {
     }
 
     private void importEntry(StateEntry entry) {
-        if (!client.backups().importState(Bytes.wrap(entry.toByteArray()))) {
+        if (!new CheckpointClient(client).add(entry)) {
             warn("kept the existing " + (entry.hasShareGroup() ? "settings or positions of " : "") + subject(entry));
         }
     }

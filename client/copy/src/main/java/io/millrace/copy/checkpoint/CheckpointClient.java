@@ -3,16 +3,25 @@ package io.millrace.copy.checkpoint;
 import com.google.common.collect.Maps;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
-import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
+import io.grpc.MethodDescriptor;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.recovery.BackupAdmin;
+import io.millrace.client.common.CallOptions;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.internal.network.StatusTranslator;
 import io.millrace.copy.Tasks;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.protobuf.QuotaConversions;
+import io.millrace.protocol.v1.BackupServiceGrpc;
 import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.protocol.v1.Checkpoint.Topic;
+import io.millrace.protocol.v1.CommitOffsetsRequest;
+import io.millrace.protocol.v1.CommitResult;
+import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.OffsetGap;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.StateEntry;
 import io.millrace.protocol.v1.StateItem;
 import io.millrace.protocol.v1.TakeCheckpointRequest;
@@ -23,6 +32,7 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -36,11 +46,13 @@ public final class CheckpointClient {
      */
     private static final long RETRY_MILLIS = 1_000;
 
-    private final BackupAdmin backups;
+    private static final int COMMIT_ATTEMPTS = 5;
+
+    private final MillraceClient client;
     private Map<Long, StateItem> itemsByVersion = Map.of();
 
     public CheckpointClient(MillraceClient client) {
-        this.backups = client.backups();
+        this.client = client;
     }
 
     /**
@@ -123,35 +135,84 @@ public final class CheckpointClient {
         return result.build();
     }
 
+    /** One attempt gets the whole timeout, because each step of a checkpoint can wait for a leader. */
     private Checkpoint call(TakeCheckpointRequest.Builder request) {
-        return parse(Checkpoint.parser(), backups.takeCheckpoint(encode(request.build())));
+        var options = CallOptions.DEFAULT.withExtraTime(Duration.ofMillis(request.getPauseMillis()));
+        return client.call(BackupServiceGrpc.getTakeCheckpointMethod(), request.build(), options);
     }
 
     public StateItem read(StateItem.Builder request) {
-        return parse(StateItem.parser(), Tasks.await(backups.copyState(encode(request.build()), false)));
+        return client.call(BackupServiceGrpc.getReadStateMethod(), request.build());
     }
 
     /** Replaces or deletes an item of a standby. */
     public void write(StateItem item) {
-        Tasks.await(backups.copyState(encode(item), true));
-    }
-
-    /** Adds state to a cluster, and returns false if existing state was kept instead. */
-    public boolean add(StateEntry entry) {
-        return backups.importState(encode(entry));
+        change(BackupServiceGrpc.getWriteStateMethod(), item);
     }
 
     public void setGaps(String topic, long topicId, List<OffsetGap> gaps) {
-        add(StateEntry.newBuilder()
-                .setGaps(TopicGaps.newBuilder()
-                        .setTopic(topic)
-                        .setTopicId(topicId)
-                        .addAllGaps(gaps))
-                .build());
+        var request = TopicGaps.newBuilder().setTopic(topic).setTopicId(topicId).addAllGaps(gaps);
+        change(BackupServiceGrpc.getImportOffsetGapsMethod(), request.build());
     }
 
-    private static Bytes encode(MessageLite message) {
-        return Bytes.wrap(message.toByteArray());
+    /**
+     * Adds state to a cluster. Restore the records first, and keep the order of the export.
+     *
+     * @return false if an existing user, quota or share group was kept in place of the entry or a part of it
+     * @throws IllegalArgumentException if the entry has an unknown type
+     */
+    public boolean add(StateEntry entry) {
+        switch (entry.getTypeCase()) {
+            case OFFSETS -> commit(entry.getOffsets());
+            case GROUP_TIMEOUTS -> change(BackupServiceGrpc.getImportGroupTimeoutsMethod(), entry.getGroupTimeouts());
+            case GAPS -> change(BackupServiceGrpc.getImportOffsetGapsMethod(), entry.getGaps());
+            case ROUTE -> change(BackupServiceGrpc.getImportRouteMethod(), entry.getRoute());
+            case SCHEDULED -> change(BackupServiceGrpc.getImportScheduledMessagesMethod(), entry.getScheduled());
+            case REVOCATION -> change(SecurityServiceGrpc.getRevokeCertificateMethod(), entry.getRevocation());
+            case ACLS -> change(SecurityServiceGrpc.getCreateAclsMethod(), entry.getAcls());
+            case SHARE_GROUP, SHARE_LANES -> {
+                var part = entry.hasShareLanes() ? entry.getShareLanes() : entry.getShareGroup();
+                return !change(BackupServiceGrpc.getImportShareGroupMethod(), part)
+                        .getKeptExisting();
+            }
+            case USER -> {
+                try {
+                    change(BackupServiceGrpc.getImportUserMethod(), entry.getUser());
+                } catch (MillraceException e) {
+                    if (e.errorCode() != ErrorCode.USER_ALREADY_EXISTS) {
+                        throw e;
+                    }
+                    return false;
+                }
+            }
+            case QUOTA -> {
+                if (client.security().listAllQuotas().containsKey(QuotaConversions.entity(entry.getQuota()))) {
+                    return false;
+                }
+                change(SecurityServiceGrpc.getAlterQuotaMethod(), entry.getQuota());
+            }
+            case TYPE_NOT_SET -> throw new IllegalArgumentException("the state entry has an unknown type");
+        }
+        return true;
+    }
+
+    private void commit(CommitOffsetsRequest request) {
+        for (int attempt = 1; ; attempt++) {
+            Optional<CommitResult> failed =
+                    change(GroupServiceGrpc.getCommitOffsetsMethod(), request).getResultsList().stream()
+                            .filter(CommitResult::hasError)
+                            .findFirst();
+            if (failed.isEmpty()) {
+                return;
+            } else if (attempt == COMMIT_ATTEMPTS) {
+                throw StatusTranslator.translate(failed.get().getError());
+            }
+        }
+    }
+
+    /** A restore or a copier is the only writer of this state, so it may repeat a change after an unknown outcome. */
+    private <Q, R> R change(MethodDescriptor<Q, R> method, Q request) {
+        return client.call(method, request, CallOptions.RETRY_LIKE_READ);
     }
 
     public static <T> T parse(Parser<T> parser, Bytes bytes) {

@@ -16,6 +16,8 @@ import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchFilter;
 import io.millrace.protocol.record.RecordBatches;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.v1.GetIdentityRequest;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
@@ -23,8 +25,8 @@ import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
 
 /**
- * A reader of offset ranges in a Millrace. For a super user, it reads through the backup API, to which no quota
- * applies. Thread-safe.
+ * A reader of offset ranges in a Millrace. For a super user, it reads stored batches, to which no quota applies.
+ * Thread-safe.
  */
 public final class LogReader {
     private static final FetchOptions FETCH =
@@ -35,7 +37,9 @@ public final class LogReader {
 
     public LogReader(MillraceClient client) {
         this.client = client;
-        this.isSuperUser = Suppliers.memoize(() -> client.security().identity().superUser())::get;
+        this.isSuperUser = Suppliers.memoize(
+                () -> client.call(SecurityServiceGrpc.getGetIdentityMethod(), GetIdentityRequest.getDefaultInstance())
+                        .getSuperUser())::get;
     }
 
     /** Visits the committed records of a range that retention has not deleted. */
@@ -68,8 +72,8 @@ public final class LogReader {
                 FETCH.withIsolationLevel(isolation).withBytesMax(until - from == 1 ? 1 : FETCH.bytesMax());
         scan(partition, from, until, offset -> {
             long next = offset;
-            for (RecordBatch batch :
-                    RecordBatches.iterate(client.backups().fetchBatches(partition, 0, offset, options))) {
+            for (RecordBatch batch : RecordBatches.iterate(
+                    client.reader(partition.topic(), partition.partition()).readBatches(0, offset, options))) {
                 batch.validateStored();
                 next = batch.nextOffset();
                 if (batch.baseOffset() < until) {
@@ -96,7 +100,7 @@ public final class LogReader {
                 }
             }
             if (next <= position) {
-                next = client.backups().bounds(partition).start(); // Retention can overtake the reader.
+                next = LogBounds.read(client, partition).start(); // Retention can overtake the reader.
                 refuseIf(
                         next <= position,
                         "cannot read " + partition + " from offset " + position

@@ -4,7 +4,6 @@ import static io.millrace.copy.CopyException.refuseIf;
 
 import com.google.common.primitives.Longs;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.recovery.BackupAdmin.LogBounds;
 import io.millrace.client.producer.PartitionImporter;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.Tasks;
@@ -215,7 +214,7 @@ public final class RecordCopier implements AutoCloseable {
      * @param until exclusive
      */
     public void compareGap(Partition partition, long from, long until) {
-        LogBounds bounds = target.backups().bounds(partition.name());
+        LogBounds bounds = LogBounds.read(target, partition.name());
         AtomicLong last = new AtomicLong(-1);
         targetLogs.forEachRecord(
                 partition.name(),
@@ -410,7 +409,7 @@ public final class RecordCopier implements AutoCloseable {
             targetLogs.forEachRecord(name, position - 1, position, record -> copied.add(contentOf(record)));
             boolean isRemoved = original.size() != copied.size()
                     && (Checkpoints.isCompacted(topic)
-                            || target.backups().bounds(name).start() == position);
+                            || LogBounds.read(target, name).start() == position);
             if (!original.equals(copied) && !isRemoved) {
                 throw difference();
             }

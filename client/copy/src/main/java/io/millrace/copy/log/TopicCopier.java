@@ -67,7 +67,7 @@ public final class TopicCopier {
      * would appear under the UUID of a deleted copy with the same name, and would be taken for that copy.
      */
     public void reload() {
-        List<TopicDescription> current = client.backups().currentTopics();
+        List<TopicDescription> current = client.admin().currentTopics();
         existing.clear();
         current.forEach(topic -> existing.put(topic.name(), topic));
         store.reload();

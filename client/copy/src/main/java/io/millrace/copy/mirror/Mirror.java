@@ -3,7 +3,6 @@ package io.millrace.copy.mirror;
 import static io.millrace.copy.CopyException.refuseIf;
 
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.recovery.BackupAdmin.LogBounds;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.copy.CopyException;
@@ -14,6 +13,7 @@ import io.millrace.copy.checkpoint.Checkpoints;
 import io.millrace.copy.checkpoint.Checkpoints.Partition;
 import io.millrace.copy.checkpoint.StateFilter;
 import io.millrace.copy.log.CopierStore;
+import io.millrace.copy.log.LogBounds;
 import io.millrace.copy.log.LogReader;
 import io.millrace.copy.log.Origin;
 import io.millrace.copy.log.RecordCopier;
@@ -22,6 +22,8 @@ import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.protocol.v1.Checkpoint.Log;
 import io.millrace.protocol.v1.Checkpoint.Topic;
+import io.millrace.protocol.v1.GetIdentityRequest;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.StateEntry;
 import io.millrace.protocol.v1.StateItem;
 import java.util.ArrayList;
@@ -247,7 +249,10 @@ public final class Mirror implements AutoCloseable {
                         ? entry.getShareGroup().getGroup()
                         : entry.getGroupTimeouts().getGroup();
                 refuseIf(
-                        !target.security().identity().superUser(),
+                        !target.call(
+                                        SecurityServiceGrpc.getGetIdentityMethod(),
+                                        GetIdentityRequest.getDefaultInstance())
+                                .getSuperUser(),
                         "only a super user can copy the queue positions or the settings of group '" + group
                                 + "'; use one, or exclude the group with --groups");
                 if (!new CheckpointClient(target).add(entry)) {
@@ -281,7 +286,7 @@ public final class Mirror implements AutoCloseable {
 
     private void checkRemains(String group, Partition partition, long position) {
         long from = Math.max(position, partition.log().getStart());
-        long until = target.backups().bounds(partition.name()).start();
+        long until = LogBounds.read(target, partition.name()).start();
         source.records().forEachRecord(partition, from, until, options.timeout(), unread -> {
             throw new CopyException(
                     "the target has deleted offset " + unread.offset() + " of " + partition.name() + ", which group '"
@@ -291,7 +296,7 @@ public final class Mirror implements AutoCloseable {
 
     private boolean verify(Partition partition, boolean comparesTimestamps) {
         TopicPartition name = partition.name();
-        LogBounds copied = target.backups().bounds(name);
+        LogBounds copied = LogBounds.read(target, name);
         long start = Math.max(partition.log().getStart(), copied.start());
         if (start > partition.log().getStart()) {
             warn.accept(
@@ -323,7 +328,7 @@ public final class Mirror implements AutoCloseable {
     private final class MigrationRules implements RecordCopier.Rules {
         @Override
         public LogBounds open(Partition partition) {
-            return target.backups().bounds(partition.name());
+            return LogBounds.read(target, partition.name());
         }
 
         @Override

@@ -6,6 +6,7 @@ import io.millrace.client.consumer.IsolationLevel;
 import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.checkpoint.Checkpoints;
 import io.millrace.copy.checkpoint.ScheduledMessages;
+import io.millrace.copy.log.LogBounds;
 import io.millrace.copy.log.LogReader;
 import io.millrace.protocol.Idempotence;
 import io.millrace.protocol.TopicPartition;
@@ -73,7 +74,7 @@ public record FailbackExport(
         LogReader logs = new LogReader(oldPrimary);
         var pipelines = new PipelineTransactions();
         for (Range tail : tails) {
-            long end = oldPrimary.backups().bounds(tail.partition()).highWatermark();
+            long end = LogBounds.read(oldPrimary, tail.partition()).highWatermark();
             logs.forEachBatch(
                     tail.partition(),
                     startOf(tail.all()),
@@ -83,7 +84,7 @@ public record FailbackExport(
         }
         for (Range tail :
                 tails.stream().sorted(Comparator.comparing(Range::partition)).toList()) {
-            var bounds = oldPrimary.backups().bounds(tail.partition());
+            var bounds = LogBounds.read(oldPrimary, tail.partition());
             long end = Math.min(tail.until(), bounds.highWatermark());
             var isolation = includesOpen && bounds.lastStable() < end
                     ? IsolationLevel.READ_UNCOMMITTED

@@ -18,6 +18,7 @@ import io.millrace.copy.CopyListener;
 import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.checkpoint.Checkpoints;
 import io.millrace.copy.log.CopierStore;
+import io.millrace.copy.log.LogBounds;
 import io.millrace.copy.log.LogReader;
 import io.millrace.copy.log.Origin;
 import io.millrace.copy.replay.ExportSink.Schema;
@@ -25,11 +26,14 @@ import io.millrace.copy.replay.ReplayFilter.Verdict;
 import io.millrace.copy.schema.RegistrySnapshot;
 import io.millrace.copy.schema.SchemaImporter;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.protobuf.StandbyConversions;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.Checkpoint.Topic;
+import io.millrace.protocol.v1.DescribeStandbyRequest;
 import io.millrace.protocol.v1.ScheduledBackup;
 import io.millrace.protocol.v1.ScheduledMessage;
+import io.millrace.protocol.v1.StandbyServiceGrpc;
 import io.millrace.protocol.v1.StateEntry;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -79,7 +83,10 @@ public final class Replay {
         this.client = client;
         this.options = options;
         this.listener = listener;
-        ClusterRole role = client.standby().describe().role();
+        var request = DescribeStandbyRequest.newBuilder().setLinearizable(true).build();
+        ClusterRole role =
+                StandbyConversions.fromProto(client.call(StandbyServiceGrpc.getDescribeStandbyMethod(), request)
+                        .getRole());
         refuseIf(!role.acceptsWrites(), "this cluster is read-only; replay to the primary, " + role.peer());
         this.topics = Checkpoints.topicsOf(new CheckpointClient(client).readTopics());
         Multimap<String, String> routes = ArrayListMultimap.create();
@@ -106,7 +113,7 @@ public final class Replay {
             String uuid = Objects.requireNonNull(topics.get(partition.topic())).getUuid();
             long switchOffset =
                     filter.switchOffsetOf(partition, Origin.of(uuid, store).isPresent());
-            var bounds = client.backups().bounds(partition);
+            var bounds = LogBounds.read(client, partition);
             listener.onProgress("comparing with " + partition);
             logs.forEachRecord(
                     partition,

@@ -3,7 +3,6 @@ package io.millrace.copy.standby;
 import static io.millrace.copy.CopyException.refuseIf;
 
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.recovery.StandbyAdmin.Status;
 import io.millrace.client.common.MillraceException;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.CopyListener;
@@ -12,6 +11,7 @@ import io.millrace.copy.mirror.KafkaCluster;
 import io.millrace.copy.mirror.SourceOptions;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.ClusterRole.Peer;
+import io.millrace.protocol.v1.DescribeStandbyResponse;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.UUID;
@@ -27,7 +27,7 @@ public final class ClusterPair implements AutoCloseable {
     final ConnectedCluster here;
 
     /** The state of this cluster when the command started. */
-    final Status own;
+    final DescribeStandbyResponse own;
 
     final Switchover switchover;
     final SourceOptions options;
@@ -44,7 +44,7 @@ public final class ClusterPair implements AutoCloseable {
      */
     public ClusterPair(
             MillraceClient client,
-            Status own,
+            DescribeStandbyResponse own,
             LongFunction<MillraceClient> newCopierClient,
             SourceOptions options,
             String expectedPeerId,
@@ -72,7 +72,7 @@ public final class ClusterPair implements AutoCloseable {
             throw new CopyException(e.getMessage() + adviceIfUnreachable);
         }
         return Optional.ofNullable(peerClient).map(client -> {
-            checkPeerId(client.standby().status().clusterId());
+            checkPeerId(new StandbyClient(client).status().getClusterId());
             return new ConnectedCluster(
                     client,
                     options.address(),
@@ -100,7 +100,7 @@ public final class ClusterPair implements AutoCloseable {
      *
      * @param primary empty if the primary is a Kafka
      */
-    ClusterRole checkCopier(Status current, Optional<ConnectedCluster> primary) {
+    ClusterRole checkCopier(DescribeStandbyResponse current, Optional<ConnectedCluster> primary) {
         if (primary.isPresent() && options.selects()) {
             throw new CopyException.InvalidOptions(
                     "a standby copies everything from a Millrace; --topics, --groups, --acls and the"
@@ -111,11 +111,13 @@ public final class ClusterPair implements AutoCloseable {
                         || !primary.map(ConnectedCluster::supportsCheckpoints).orElse(true),
                 "this copier needs feature level 4 in both clusters. Run 'millrace cluster features upgrade'"
                         + " in each, with release 2.2.0");
-        Optional<Status> source = primary.map(ConnectedCluster::describe);
+        Optional<DescribeStandbyResponse> source = primary.map(ConnectedCluster::describe);
         Peer peer = new Peer(
-                source.map(Status::clusterId).orElseGet(() -> KafkaCluster.clusterIdOf(options)), options.address());
+                source.map(DescribeStandbyResponse::getClusterId).orElseGet(() -> KafkaCluster.clusterIdOf(options)),
+                options.address());
         checkPeerId(peer.clusterId());
-        return switchover.checkStart(current, peer, source.map(Status::role).orElse(ClusterRole.INITIAL));
+        return switchover.checkStart(
+                current, peer, source.map(StandbyMessages::roleOf).orElse(ClusterRole.INITIAL));
     }
 
     StandbySession openSession(CopierLease lease, Optional<ConnectedCluster> peer, boolean isPromoting) {

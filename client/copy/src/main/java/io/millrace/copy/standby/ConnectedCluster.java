@@ -4,21 +4,21 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.admin.TransactionDescription;
-import io.millrace.client.admin.recovery.BackupAdmin.LogBounds;
-import io.millrace.client.admin.recovery.StandbyAdmin.SealTarget;
-import io.millrace.client.admin.recovery.StandbyAdmin.Status;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.log.CopierStore;
+import io.millrace.copy.log.LogBounds;
 import io.millrace.copy.log.LogReader;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.protobuf.StandbyConversions;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.protocol.v1.DescribeStandbyResponse;
+import io.millrace.protocol.v1.SealPartitionsRequest;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -42,6 +42,7 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
     private static final int CHECKPOINT_LEVEL = 4;
 
     private final MillraceClient client;
+    private final StandbyClient standby;
     private final LogReader logs;
     private final CopierStore store;
     private final LongFunction<MillraceClient> newCopierClient;
@@ -54,6 +55,7 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
     ConnectedCluster(
             MillraceClient client, String address, LongFunction<MillraceClient> newCopierClient, Duration timeout) {
         this.client = client;
+        this.standby = new StandbyClient(client);
         this.logs = new LogReader(client);
         this.store = new CopierStore(client);
         this.address = address;
@@ -90,28 +92,29 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
     }
 
     @Override
-    public Status describe() {
-        return client.standby().describe();
+    public DescribeStandbyResponse describe() {
+        return standby.describe();
     }
 
     @Override
     public void changeRole(ClusterRole next) {
-        client.standby().changeRole(next);
+        standby.changeRole(next);
     }
 
     @Override
-    public Map<TopicPartition, LogBounds> seal(long version, List<SealTarget> targets) {
-        return client.standby().seal(version, targets);
+    public Map<TopicPartition, LogBounds> seal(long version, List<SealPartitionsRequest.Target> targets) {
+        return standby.seal(version, targets);
     }
 
     @Override
-    public Map<TopicPartition, LogBounds> sealAndEndTransactions(long version, List<SealTarget> targets) {
+    public Map<TopicPartition, LogBounds> sealAndEndTransactions(
+            long version, List<SealPartitionsRequest.Target> targets) {
         Map<TopicPartition, LogBounds> bounds = new HashMap<>();
-        List<SealTarget> open = new ArrayList<>(targets);
+        List<SealPartitionsRequest.Target> open = new ArrayList<>(targets);
         for (long start = System.nanoTime(); System.nanoTime() - start < timeout.toNanos(); ) {
             Map<TopicPartition, LogBounds> sealed = seal(version, open);
             bounds.putAll(sealed);
-            open.removeIf(it -> isStable(Objects.requireNonNull(sealed.get(it.partition()))));
+            open.removeIf(it -> isStable(Objects.requireNonNull(sealed.get(StandbyMessages.partitionOf(it)))));
             // Also wait for commits in progress. A commit may have written its markers to all partitions, but not yet
             // have made its consumer offsets visible in the groups.
             boolean isCommitting = false;
@@ -146,7 +149,7 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
 
     @Override
     public LogBounds bounds(TopicPartition partition) {
-        return client.backups().bounds(partition);
+        return LogBounds.read(client, partition);
     }
 
     @Override
@@ -162,7 +165,7 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
     }
 
     private Set<String> topicsWith(Predicate<Map<String, String>> settings) {
-        return client.backups().currentTopics().stream()
+        return client.admin().currentTopics().stream()
                 .filter(topic -> settings.test(topic.configs()))
                 .map(TopicDescription::name)
                 .collect(Collectors.toSet());
@@ -215,7 +218,8 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
     }
 
     private boolean hasCopierStore() {
-        return describe().topics().stream().anyMatch(topic -> topic.name().equals(CopierStore.TOPIC));
+        return describe().getTopicsList().stream()
+                .anyMatch(topic -> topic.getName().equals(CopierStore.TOPIC));
     }
 
     @Override

@@ -6,6 +6,7 @@ import io.millrace.client.consumer.IsolationLevel;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.log.CopierStore;
+import io.millrace.copy.log.LogBounds;
 import io.millrace.copy.log.LogReader;
 import io.millrace.copy.replay.FailbackExport;
 import io.millrace.protocol.Bytes;
@@ -60,7 +61,7 @@ class ConnectedStandby implements SealedStandby {
 
     @Override
     public long startOf(TopicPartition partition) {
-        return client.backups().bounds(partition).start();
+        return LogBounds.read(client, partition).start();
     }
 
     @Override

@@ -1,12 +1,13 @@
 package io.millrace.copy.standby;
 
 import static io.millrace.copy.CopyException.refuseIf;
+import static io.millrace.copy.standby.StandbyMessages.roleOf;
 
-import io.millrace.client.admin.recovery.StandbyAdmin.Status;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.Tasks;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.ClusterRole.Kind;
+import io.millrace.protocol.v1.DescribeStandbyResponse;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
@@ -45,14 +46,14 @@ public final class Copier {
     }
 
     public void run(boolean dryRun) {
-        Status own = pair.own;
+        DescribeStandbyResponse own = pair.own;
         refuseIf(
-                own.role().version() == 0
+                roleOf(own).version() == 0
                         && Switchover.topicsOf(own).isEmpty()
                         && !pair.here.client().schemas().list("", true).isEmpty(),
                 "this cluster has schemas, which the copy would replace; check the direction");
         recopy.forEach(topic -> refuseIf(
-                own.topics().stream().noneMatch(it -> it.name().equals(topic)),
+                own.getTopicsList().stream().noneMatch(it -> it.getName().equals(topic)),
                 "there is no copy of topic '" + topic + "'"));
         if (dryRun) {
             pair.listener.onResult("this cluster would be a read-only copy of "
@@ -94,8 +95,8 @@ public final class Copier {
     }
 
     private void step() {
-        Status own = pair.here.describe();
-        ClusterRole role = own.role();
+        DescribeStandbyResponse own = pair.here.describe();
+        ClusterRole role = roleOf(own);
         boolean holds = lease != null && lease.role.equals(role);
         if (!holds && role.version() != seenVersion) {
             seenVersion = role.version();
@@ -108,7 +109,7 @@ public final class Copier {
         // Another process that has just become the copier may not have sent its first report yet. This process
         // therefore also waits for some time after it has seen a new role version.
         boolean isVacant =
-                own.reportAge().toMillis() >= TAKEOVER_MILLIS && Tasks.nowMillis() - seenMillis >= TAKEOVER_MILLIS / 4;
+                own.getReportAgeMillis() >= TAKEOVER_MILLIS && Tasks.nowMillis() - seenMillis >= TAKEOVER_MILLIS / 4;
         if (holds || role.version() == 0 || (role.kind() == Kind.STANDBY && isVacant)) {
             copy(own);
         } else if (role.acceptsWrites() && !hasDemoted) {
@@ -121,21 +122,22 @@ public final class Copier {
      * Becomes the copier, and runs one session until it fails or the lease is lost. The lease stays open after a
      * failure, so that it keeps reporting that failure to the brokers.
      */
-    private void copy(Status own) {
+    private void copy(DescribeStandbyResponse own) {
         Optional<ConnectedCluster> primary = pair.connect(pair.options.timeout(), "");
         ClusterRole next = pair.checkCopier(own, primary);
         // An operator may run this service for each of the two clusters. While both are empty, each service would make
         // its own cluster the standby. The cluster that gets the first topic therefore becomes the primary.
         refuseIf(
                 isService
-                        && own.role().version() == 0
-                        && primary.filter(it -> it.describe().topics().isEmpty())
+                        && roleOf(own).version() == 0
+                        && primary.filter(it -> it.describe().getTopicsList().isEmpty())
                                 .isPresent(),
                 "waiting for the first topic of " + next.peer());
-        CopyProgress progress =
-                lease != null && lease.role.equals(own.role()) ? lease.progress : new CopyProgress(primary.isPresent());
+        CopyProgress progress = lease != null && lease.role.equals(roleOf(own))
+                ? lease.progress
+                : new CopyProgress(primary.isPresent());
         release();
-        CopierLease held = new CopierLease(pair.here.client().standby(), next, progress, pair.listener);
+        CopierLease held = new CopierLease(new StandbyClient(pair.here.client()), next, progress, pair.listener);
         lease = held;
         pair.listener.onResult("copying from " + next.peer());
         held.attempt("records", () -> {

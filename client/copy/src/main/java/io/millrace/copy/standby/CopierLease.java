@@ -1,9 +1,9 @@
 package io.millrace.copy.standby;
 
-import io.millrace.client.admin.recovery.StandbyAdmin;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.copy.CopyListener;
 import io.millrace.copy.Tasks;
+import io.millrace.protocol.protobuf.StandbyConversions;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.CopierReport;
 import java.util.List;
@@ -26,12 +26,12 @@ final class CopierLease implements AutoCloseable {
 
     private final ScheduledExecutorService reporter = Executors.newSingleThreadScheduledExecutor();
     private final CopyListener listener;
-    private final StandbyAdmin standby;
+    private final StandbyClient standby;
     private final AtomicBoolean isReportDue = new AtomicBoolean();
     private volatile boolean lost;
 
     /** Changes the role, which fences the previous copier. */
-    CopierLease(StandbyAdmin standby, ClusterRole next, CopyProgress progress, CopyListener listener) {
+    CopierLease(StandbyClient standby, ClusterRole next, CopyProgress progress, CopyListener listener) {
         this.progress = progress;
         this.role = next;
         this.listener = listener;
@@ -50,8 +50,8 @@ final class CopierLease implements AutoCloseable {
     private void sendReport() {
         boolean isPeriodic = !isReportDue.getAndSet(false);
         attempt("reports", () -> {
-            standby.report(report());
-            if (isPeriodic && standby.status().role().version() > role.version()) {
+            standby.report(StandbyConversions.toProto(report()));
+            if (isPeriodic && standby.status().getRole().getVersion() > role.version()) {
                 lost = true;
             }
             return List.of();

@@ -1,6 +1,7 @@
 package io.millrace.copy.standby;
 
 import static io.millrace.copy.CopyException.refuseIf;
+import static io.millrace.copy.standby.StandbyMessages.roleOf;
 
 import io.millrace.copy.CopyListener;
 import io.millrace.copy.replay.ExportSink;
@@ -41,7 +42,7 @@ public record Failback(ClusterPair pair, Optional<Exporter> exporter, boolean dr
         plan.deleted()
                 .forEach(topic -> listener.onResult(
                         "topic " + topic + " must be deleted here, and is copied again if the primary has it"));
-        long epoch = primary.describe().role().epoch() - 1;
+        long epoch = roleOf(primary.describe()).epoch() - 1;
         Map<String, String> store = primary.readCopierStore();
         var content = new FailbackExport(
                 pair.here.client(),

@@ -1,6 +1,7 @@
 package io.millrace.copy.standby;
 
-import io.millrace.client.admin.recovery.StandbyAdmin.Status;
+import static io.millrace.copy.standby.StandbyMessages.roleOf;
+
 import io.millrace.copy.CopyListener;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.CheckpointClient;
@@ -10,8 +11,8 @@ import io.millrace.copy.standby.Lineage.PartitionEnd;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.ClusterRole.Kind;
-import io.millrace.protocol.standby.CopierReport;
 import io.millrace.protocol.v1.Checkpoint;
+import io.millrace.protocol.v1.DescribeStandbyResponse;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Set;
@@ -33,14 +34,14 @@ public record Failover(
     private static final Duration SCHEDULED_READ_TIMEOUT = Duration.ofSeconds(30);
 
     public void run(boolean dryRun) {
-        Status own = pair.own;
-        ClusterRole role = own.role();
+        DescribeStandbyResponse own = pair.own;
+        ClusterRole role = roleOf(own);
         CopyListener listener = pair.listener;
         pair.checkPeerId(role.peer().clusterId());
         if (role.acceptsWrites() && role.epoch() > 0) {
             if (role.offsetGap() > 0) {
                 Switchover.recordedEnds(
-                                own.topics(), Lineage.divergences(role.epoch() - 1, pair.here.readCopierStore()))
+                                own.getTopicsList(), Lineage.divergences(role.epoch() - 1, pair.here.readCopierStore()))
                         .forEach((partition, copy) ->
                                 listener.onResult(partition + ": the copy ends at offset " + copy.end()));
             }
@@ -55,7 +56,7 @@ public record Failover(
                             .isPresent();
             long gap = gapOf(own);
             var ends = dryRun ? Switchover.Cut.KEEP_ALL.apply(role, pair.switchover.currentEnds(own)) : failOver(gap);
-            FailoverReport.format(ends, own.copier(), isAtomic).forEach(listener::onResult);
+            FailoverReport.format(ends, own, isAtomic).forEach(listener::onResult);
             listener.onResult("Each partition " + (dryRun ? "would skip " : "has skipped ") + gap + " offsets.");
             listener.onResult(
                     dryRun
@@ -75,9 +76,9 @@ public record Failover(
 
     private Map<TopicPartition, PartitionEnd> failOver(long gap) {
         var dropped = Switchover.topicsOf(pair.own).stream()
-                .filter(it -> droppedTopics.contains(it.name()))
+                .filter(it -> droppedTopics.contains(it.getName()))
                 .toList();
-        ClusterRole role = pair.switchover.stopCopying(pair.own.role(), gap, dropped);
+        ClusterRole role = pair.switchover.stopCopying(roleOf(pair.own), gap, dropped);
         try {
             if (gap > 0) {
                 saveScheduledMessages(role);
@@ -147,11 +148,10 @@ public record Failover(
      * Returns the number of offsets to skip. In an unfinished failback, the logs may not have skipped the gap of the
      * previous failover yet, so that gap is added.
      */
-    private long gapOf(Status own) {
-        ClusterRole role = own.role();
-        long lag = own.copier().stream()
-                .flatMap(report -> report.partitions().stream())
-                .mapToLong(CopierReport.PartitionLag::lag)
+    private long gapOf(DescribeStandbyResponse own) {
+        ClusterRole role = roleOf(own);
+        long lag = own.getProgress().getPartitionsList().stream()
+                .mapToLong(it -> it.getSourceEnd() - it.getCopiedEnd())
                 .reduce(0, Math::max);
         long earlier = role.kind() == Kind.FAILING_BACK ? role.offsetGap() : 0;
         return role.kind() == Kind.PROMOTING

@@ -1,10 +1,10 @@
 package io.millrace.copy.standby;
 
-import io.millrace.client.admin.recovery.StandbyAdmin.TopicIdentity;
 import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.Origin;
 import io.millrace.protocol.record.DiscardedRange;
 import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.protocol.v1.DescribeStandbyResponse.TopicIdentity;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -78,7 +78,7 @@ final class Lineage {
 
     /** Returns the id in the form of checkpoints. */
     static String topicId(TopicIdentity topic) {
-        return Long.toString(topic.id());
+        return Long.toString(topic.getId());
     }
 
     /**

@@ -14,6 +14,7 @@ import io.millrace.copy.checkpoint.Checkpoints.Partition;
 import io.millrace.copy.checkpoint.LogTail;
 import io.millrace.copy.checkpoint.ScheduledMessages;
 import io.millrace.copy.log.CopierStore;
+import io.millrace.copy.log.LogBounds;
 import io.millrace.copy.log.RecordSource;
 import io.millrace.copy.log.RecordSource.Chunk;
 import io.millrace.copy.log.RecordSource.MissingOffsetException;
@@ -238,9 +239,8 @@ final class MillracePrimary implements Primary, RecordSource {
 
     private List<RecordBatch> fetch(Partition partition, long offset, FetchOptions options) {
         try {
-            Bytes bytes = client.backups()
-                    .fetchBatches(
-                            partition.name(), Long.parseLong(partition.topic().getId()), offset, options);
+            Bytes bytes = client.reader(partition.topic().getName(), partition.number())
+                    .readBatches(Long.parseLong(partition.topic().getId()), offset, options);
             List<RecordBatch> batches = Lists.newArrayList(RecordBatches.iterate(bytes));
             batches.forEach(RecordBatch::validateStored);
             return batches;
@@ -257,7 +257,7 @@ final class MillracePrimary implements Primary, RecordSource {
             throw new MissingOffsetException(
                     partition.name(),
                     offset,
-                    client.backups().bounds(partition.name()).start());
+                    LogBounds.read(client, partition.name()).start());
         }
     }
 

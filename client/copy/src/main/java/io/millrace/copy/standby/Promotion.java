@@ -1,6 +1,7 @@
 package io.millrace.copy.standby;
 
 import static io.millrace.copy.CopyException.refuseIf;
+import static io.millrace.copy.standby.StandbyMessages.roleOf;
 
 import io.millrace.client.common.MillraceException;
 import io.millrace.copy.CopyException;
@@ -17,7 +18,7 @@ public record Promotion(ClusterPair pair, boolean dryRun) {
 
     /** @param ignoresProblems whether to switch even if state other than records cannot be copied */
     public void run(boolean ignoresProblems) {
-        ClusterRole role = pair.own.role();
+        ClusterRole role = roleOf(pair.own);
         CopyListener listener = pair.listener;
         boolean isDone = role.acceptsWrites() && role.epoch() > 0;
         if (isDone || role.kind() == Kind.PROMOTING) {
@@ -38,12 +39,12 @@ public record Promotion(ClusterPair pair, boolean dryRun) {
                 pair.connect(pair.options.timeout(), ". If the primary is lost, use 'millrace standby failover'");
         ClusterRole held = pair.checkCopier(pair.own, primary);
         if (dryRun) {
-            pair.own.copier().ifPresent(report -> report.problems().forEach(listener::onWarning));
+            pair.own.getProgress().getProblemsList().forEach(listener::onWarning);
             listener.onResult("would copy the rest from " + held.peer()
                     + (primary.isPresent() ? ", make it read-only," : ",") + " and make this cluster the primary");
             return;
         }
-        if (primary.filter(it -> it.describe().role().kind() == Kind.DEMOTED).isPresent()) {
+        if (primary.filter(it -> roleOf(it.describe()).kind() == Kind.DEMOTED).isPresent()) {
             listener.onWarning("both clusters are read-only until this command succeeds, or 'millrace standby resume'"
                     + " runs on the old primary");
         }
@@ -54,7 +55,7 @@ public record Promotion(ClusterPair pair, boolean dryRun) {
                     "the copy is incomplete; fix the problems above, or use --ignore-problems");
         };
         try (var lease = new CopierLease(
-                        pair.here.client().standby(), held, new CopyProgress(primary.isPresent()), listener);
+                        new StandbyClient(pair.here.client()), held, new CopyProgress(primary.isPresent()), listener);
                 var session = pair.openSession(lease, primary, /* isPromoting= */ true)) {
             listener.onResult("catching up with " + held.peer());
             check.accept(session.catchUp());
@@ -91,7 +92,7 @@ public record Promotion(ClusterPair pair, boolean dryRun) {
      * Makes this demoted primary writable again. With {@code force}, it does not check that the other one is a standby.
      */
     public void undo(boolean force) {
-        ClusterRole role = pair.own.role();
+        ClusterRole role = roleOf(pair.own);
         Switchover.requireKind(role, Kind.DEMOTED, Kind.PRIMARY);
         if (!role.acceptsWrites()) {
             pair.checkPeerId(role.peer().clusterId());

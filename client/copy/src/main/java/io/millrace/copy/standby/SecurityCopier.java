@@ -7,21 +7,22 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.Tasks;
+import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.log.CopierStore;
-import io.millrace.protocol.Bytes;
 import io.millrace.protocol.protobuf.AclConversions;
-import io.millrace.protocol.protobuf.CertificateConversions;
 import io.millrace.protocol.protobuf.QuotaConversions;
 import io.millrace.protocol.security.Acl;
-import io.millrace.protocol.security.CertificateId;
-import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.QuotaEntity;
 import io.millrace.protocol.security.Resource;
-import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.protocol.v1.AclBinding;
+import io.millrace.protocol.v1.CheckAclRequest;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
+import io.millrace.protocol.v1.StandbyRole;
 import io.millrace.protocol.v1.StateEntry;
 import io.millrace.protocol.v1.StateItem;
+import io.millrace.protocol.v1.UnrevokeCertificateRequest;
 import io.millrace.protocol.v1.UserBackup;
 import java.util.Comparator;
 import java.util.List;
@@ -103,10 +104,14 @@ record SecurityCopier(MillraceClient target, CopierStore store, List<String> pro
 
     /** The brokers' settings can name further super users. */
     private boolean isSuperUser(UserBackup user) {
+        var request = CheckAclRequest.newBuilder()
+                .setPrincipal(Principal.user(user.getName()).toString())
+                .setOperation(AclBinding.Operation.ALTER)
+                .setResourceType(AclBinding.ResourceType.CLUSTER)
+                .setResourceName(Resource.CLUSTER.name());
         return user.getSuperUser()
-                || target.security()
-                        .checkAcl(Principal.user(user.getName()), Operation.ALTER, Resource.CLUSTER)
-                        .superUser();
+                || target.call(SecurityServiceGrpc.getCheckAclMethod(), request.build())
+                        .getSuperUser();
     }
 
     private void put(String key, StateEntry entry) {
@@ -114,10 +119,10 @@ record SecurityCopier(MillraceClient target, CopierStore store, List<String> pro
             QuotaEntity entity = QuotaConversions.entity(entry.getQuota());
             var all = QuotaConversions.toRequest(entity, REMOVE_LIMITS).toBuilder()
                     .mergeFrom(entry.getQuota());
-            target.security().alterQuota(entity, QuotaConversions.limits(all.build()));
+            target.call(SecurityServiceGrpc.getAlterQuotaMethod(), all.build());
         } else {
             store.put(List.of(key), CopierStore.COPIED);
-            if (!target.backups().importState(Bytes.wrap(entry.toByteArray()))) {
+            if (!new CheckpointClient(target).add(entry)) {
                 problems.add("cannot copy " + key + ": it was created in the standby at the same time");
             }
         }
@@ -128,7 +133,12 @@ record SecurityCopier(MillraceClient target, CopierStore store, List<String> pro
         switch (entry.getTypeCase()) {
             case QUOTA -> admin.alterQuota(QuotaConversions.entity(entry.getQuota()), REMOVE_LIMITS);
             case USER -> admin.deleteUser(entry.getUser().getName());
-            default -> admin.unrevokeCertificate(certificateOf(entry));
+            default ->
+                target.call(
+                        SecurityServiceGrpc.getUnrevokeCertificateMethod(),
+                        UnrevokeCertificateRequest.newBuilder()
+                                .setCertificate(entry.getRevocation().getCertificate())
+                                .build());
         }
         store.put(List.of(key), "");
     }
@@ -139,7 +149,7 @@ record SecurityCopier(MillraceClient target, CopierStore store, List<String> pro
      * its requests, which would undo the changes that were made in the new primary.
      */
     private void change(String what, Runnable change) {
-        if (target.standby().describe().role().kind() != ClusterRole.Kind.STANDBY) {
+        if (new StandbyClient(target).describe().getRole().getKind() != StandbyRole.Kind.STANDBY) {
             throw new MillraceException(ErrorCode.ROLE_CHANGED, "the cluster is no longer a standby", Map.of());
         }
         Tasks.unlessRefused(what, problems, change);
@@ -161,10 +171,6 @@ record SecurityCopier(MillraceClient target, CopierStore store, List<String> pro
             default ->
                 throw new CopyException("a cluster has state of an unknown kind; use a later version of Millrace");
         };
-    }
-
-    private static CertificateId certificateOf(StateEntry entry) {
-        return CertificateConversions.fromProto(entry.getRevocation().getCertificate());
     }
 
     private static Set<Acl> aclsOf(StateEntry entry) {

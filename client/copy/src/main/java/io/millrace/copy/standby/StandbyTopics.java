@@ -3,13 +3,12 @@ package io.millrace.copy.standby;
 import com.google.common.collect.Lists;
 import com.google.common.collect.Maps;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.recovery.BackupAdmin.LogBounds;
-import io.millrace.client.admin.recovery.StandbyAdmin.SealTarget;
 import io.millrace.copy.CopyListener;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.Checkpoints;
 import io.millrace.copy.checkpoint.Checkpoints.Partition;
 import io.millrace.copy.log.CopierStore;
+import io.millrace.copy.log.LogBounds;
 import io.millrace.copy.log.RecordCopier;
 import io.millrace.copy.log.TopicCopier;
 import io.millrace.copy.mirror.KafkaCluster;
@@ -165,12 +164,13 @@ final class StandbyTopics implements RecordCopier.Rules {
                     .filter(it -> sealedOffsets.getOrDefault(it.name(), 0L)
                             != it.log().getLastStable())
                     .toList();
-            client.standby()
+            new StandbyClient(client)
                     .seal(
                             role.version(),
                             Lists.transform(
                                     moved,
-                                    it -> new SealTarget(it.name(), it.log().getLastStable())));
+                                    it -> StandbyMessages.checkpointSeal(
+                                            it.name(), it.log().getLastStable())));
             moved.forEach(it -> sealedOffsets.put(it.name(), it.log().getLastStable()));
         }
     }
@@ -235,10 +235,10 @@ final class StandbyTopics implements RecordCopier.Rules {
     public LogBounds open(Partition partition) {
         TopicPartition name = partition.name();
         LogBounds bounds = followsCheckpoints && !sealedOffsets.containsKey(name)
-                ? Objects.requireNonNull(client.standby()
-                        .seal(role.version(), List.of(new SealTarget(name, 0)))
+                ? Objects.requireNonNull(new StandbyClient(client)
+                        .seal(role.version(), List.of(StandbyMessages.checkpointSeal(name, 0)))
                         .get(name))
-                : client.backups().bounds(name);
+                : LogBounds.read(client, name);
         sealedOffsets.putIfAbsent(name, 0L);
         if (bounds.highWatermark() == 0 && Checkpoints.isCompacted(partition.topic())) {
             syncedMillis.put(name, System.currentTimeMillis());

@@ -1,12 +1,12 @@
 package io.millrace.copy.standby;
 
-import io.millrace.client.admin.recovery.BackupAdmin.LogBounds;
-import io.millrace.client.admin.recovery.StandbyAdmin.SealTarget;
-import io.millrace.client.admin.recovery.StandbyAdmin.Status;
+import io.millrace.copy.log.LogBounds;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.protocol.v1.DescribeStandbyResponse;
+import io.millrace.protocol.v1.SealPartitionsRequest;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -21,14 +21,14 @@ interface SwitchedCluster {
     String address();
 
     /** Reads the metadata linearizably. */
-    Status describe();
+    DescribeStandbyResponse describe();
 
     void changeRole(ClusterRole next);
 
-    Map<TopicPartition, LogBounds> seal(long version, List<SealTarget> targets);
+    Map<TopicPartition, LogBounds> seal(long version, List<SealPartitionsRequest.Target> targets);
 
     /** Seals partitions, ends their open transactions, and returns their final ends. */
-    Map<TopicPartition, LogBounds> sealAndEndTransactions(long version, List<SealTarget> targets);
+    Map<TopicPartition, LogBounds> sealAndEndTransactions(long version, List<SealPartitionsRequest.Target> targets);
 
     /** Returns the current offsets without sealing, for a dry run. */
     LogBounds bounds(TopicPartition partition);

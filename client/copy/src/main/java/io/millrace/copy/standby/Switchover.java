@@ -1,14 +1,12 @@
 package io.millrace.copy.standby;
 
 import static io.millrace.copy.CopyException.refuseIf;
+import static io.millrace.copy.standby.StandbyMessages.roleOf;
 
 import com.google.common.collect.Maps;
-import io.millrace.client.admin.recovery.BackupAdmin.LogBounds;
-import io.millrace.client.admin.recovery.StandbyAdmin.SealTarget;
-import io.millrace.client.admin.recovery.StandbyAdmin.Status;
-import io.millrace.client.admin.recovery.StandbyAdmin.TopicIdentity;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.log.CopierStore;
+import io.millrace.copy.log.LogBounds;
 import io.millrace.copy.log.Origin;
 import io.millrace.copy.replay.FailbackExport;
 import io.millrace.copy.standby.Lineage.Divergence;
@@ -20,6 +18,9 @@ import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.ClusterRole.Kind;
 import io.millrace.protocol.standby.ClusterRole.Peer;
+import io.millrace.protocol.v1.DescribeStandbyResponse;
+import io.millrace.protocol.v1.DescribeStandbyResponse.TopicIdentity;
+import io.millrace.protocol.v1.SealPartitionsRequest;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -27,7 +28,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
@@ -46,7 +46,7 @@ import java.util.stream.Stream;
  * @param process an id that is unique to this run of the command. It is stored in each role that the run sets.
  */
 record Switchover(SwitchedCluster here, String process) {
-    /** The value for {@code SealTarget.checkpointOffset} that leaves the partition's checkpoint offset unchanged. */
+    /** The value for {@code checkpoint_offset} that leaves the partition's checkpoint offset unchanged. */
     private static final long SAME_CHECKPOINT = -1;
 
     /**
@@ -69,7 +69,7 @@ record Switchover(SwitchedCluster here, String process) {
      */
     record FailbackPlan(
             List<FailbackExport.Range> tails,
-            List<SealTarget> seals,
+            List<SealPartitionsRequest.Target> seals,
             Map<TopicPartition, OffsetGaps.Gap> gaps,
             Map<String, String> origins,
             List<String> deleted) {}
@@ -80,10 +80,10 @@ record Switchover(SwitchedCluster here, String process) {
      *
      * @param sourceRole {@code ClusterRole.INITIAL} if the source is a Kafka
      */
-    ClusterRole checkStart(Status own, Peer source, ClusterRole sourceRole) {
-        ClusterRole role = own.role();
+    ClusterRole checkStart(DescribeStandbyResponse own, Peer source, ClusterRole sourceRole) {
+        ClusterRole role = roleOf(own);
         refuseIf(
-                own.clusterId().equals(source.clusterId()),
+                own.getClusterId().equals(source.clusterId()),
                 "--from names this cluster; name the standby with --bootstrap-server");
         if (role.version() == 0) {
             refuseIf(!sourceRole.acceptsWrites(), source + " is not a primary; check the direction");
@@ -115,12 +115,12 @@ record Switchover(SwitchedCluster here, String process) {
      * @param drain completes a last checkpoint of the sealed primary
      */
     void promote(ClusterRole held, SwitchedCluster primary, Runnable drain) {
-        Peer self = new Peer(here.describe().clusterId(), here.address());
-        Status old = primary.describe();
-        checkSource(held, new Peer(old.clusterId(), primary.address()), old.role());
+        Peer self = new Peer(here.describe().getClusterId(), here.address());
+        DescribeStandbyResponse old = primary.describe();
+        checkSource(held, new Peer(old.getClusterId(), primary.address()), roleOf(old));
         // Change the role even if an earlier attempt has demoted the primary. The new version makes a concurrent resume
         // fail.
-        ClusterRole demoted = old.role().next(Kind.DEMOTED, process).withPeer(self);
+        ClusterRole demoted = roleOf(old).next(Kind.DEMOTED, process).withPeer(self);
         primary.changeRole(demoted);
         List<TopicIdentity> topics = topicsOf(primary.describe());
         primary.sealAndEndTransactions(demoted.version(), plainSeals(topics));
@@ -135,21 +135,21 @@ record Switchover(SwitchedCluster here, String process) {
      * @param standby the other cluster, or empty to skip that check
      */
     void resume(Optional<SwitchedCluster> standby, boolean dryRun) {
-        ClusterRole role = here.describe().role();
+        ClusterRole role = roleOf(here.describe());
         if (role.acceptsWrites()) {
             return;
         }
         requireKind(role, Kind.DEMOTED);
         if (standby.isPresent()) {
-            Status other = standby.get().describe();
+            DescribeStandbyResponse other = standby.get().describe();
             refuseIf(
-                    !other.clusterId().equals(role.peer().clusterId()),
-                    "this cluster was demoted by " + role.peer() + ", not by " + other.clusterId());
+                    !other.getClusterId().equals(role.peer().clusterId()),
+                    "this cluster was demoted by " + role.peer() + ", not by " + other.getClusterId());
             refuseIf(
-                    other.role().kind() != Kind.STANDBY,
+                    roleOf(other).kind() != Kind.STANDBY,
                     role.peer() + " is no longer a standby; use 'millrace standby failback'");
             if (!dryRun) {
-                standby.get().changeRole(other.role().next(Kind.STANDBY, process)); // A running promotion now fails.
+                standby.get().changeRole(roleOf(other).next(Kind.STANDBY, process)); // A running promotion now fails.
             }
         }
         if (!dryRun) {
@@ -165,10 +165,10 @@ record Switchover(SwitchedCluster here, String process) {
      */
     Map<TopicPartition, PartitionEnd> becomePrimary(ClusterRole current, long offsetGap, Cut cut) {
         ClusterRole role = stopCopying(current, offsetGap, List.of());
-        Status own = here.describe();
+        DescribeStandbyResponse own = here.describe();
         List<TopicIdentity> topics = topicsOf(own);
         // The copier store is sealed too, so that a paused copier cannot store a further checkpoint.
-        Map<TopicPartition, Long> sealed = endsOf(here.seal(role.version(), plainSeals(own.topics())));
+        Map<TopicPartition, Long> sealed = endsOf(here.seal(role.version(), plainSeals(own.getTopicsList())));
         sealed.keySet().removeIf(partition -> partition.topic().equals(CopierStore.TOPIC));
         Map<TopicPartition, PartitionEnd> ends =
                 recordedEnds(topics, Lineage.divergences(role.epoch(), here.readCopierStore()));
@@ -177,11 +177,11 @@ record Switchover(SwitchedCluster here, String process) {
         }
         // These seals discard what the cut has selected, and skip the offset gap. They have no checkpoint offset, so
         // compaction and retention work again as in any primary.
-        List<SealTarget> seals = new ArrayList<>();
+        List<SealPartitionsRequest.Target> seals = new ArrayList<>();
         Map<TopicPartition, OffsetGaps.Gap> gaps = new LinkedHashMap<>();
         ends.forEach((partition, copy) -> {
             long next = copy.end() + role.offsetGap();
-            seals.add(new SealTarget(partition, next, next, copy.discarded(), OptionalLong.empty()));
+            seals.add(StandbyMessages.gapSeal(partition, next, next, copy.discarded()));
             gaps.put(partition, new OffsetGaps.Gap(copy.readableEnd(), next));
         });
         here.seal(role.version(), seals);
@@ -203,16 +203,17 @@ record Switchover(SwitchedCluster here, String process) {
         Map<UUID, Divergence> recorded = Lineage.divergences(role.epoch(), store);
         Map<String, String> changes = new TreeMap<>();
         for (TopicIdentity topic : topics) {
-            if (!recorded.containsKey(topic.uuid())) {
+            UUID uuid = UUID.fromString(topic.getUuid());
+            if (!recorded.containsKey(uuid)) {
                 var added = new Divergence(
                         role.epoch(),
                         Lineage.topicId(topic),
-                        Lineage.sourceOf(topic.uuid(), role, store),
+                        Lineage.sourceOf(uuid, role, store),
                         partitionsOf(topic)
                                 .map(it -> Objects.requireNonNull(ends.get(it)))
                                 .toList());
-                recorded.put(topic.uuid(), added);
-                changes.put(Lineage.END + topic.uuid(), CopierStore.encode(added));
+                recorded.put(uuid, added);
+                changes.put(Lineage.END + topic.getUuid(), CopierStore.encode(added));
             }
         }
         here.writeCopierStore(role.version(), changes);
@@ -233,8 +234,8 @@ record Switchover(SwitchedCluster here, String process) {
             here.changeRole(role);
         }
         for (TopicIdentity topic : dropped) {
-            here.writeCopierStore(role.version(), Map.of(Lineage.END + topic.uuid(), ""));
-            here.deleteTopic(role.version(), topic.name());
+            here.writeCopierStore(role.version(), Map.of(Lineage.END + topic.getUuid(), ""));
+            here.deleteTopic(role.version(), topic.getName());
         }
         return role;
     }
@@ -243,9 +244,11 @@ record Switchover(SwitchedCluster here, String process) {
     static Map<TopicPartition, PartitionEnd> recordedEnds(List<TopicIdentity> topics, Map<UUID, Divergence> recorded) {
         Map<TopicPartition, PartitionEnd> ends = new LinkedHashMap<>();
         for (TopicIdentity topic : topics) {
-            Divergence found = recorded.get(topic.uuid());
+            Divergence found = recorded.get(UUID.fromString(topic.getUuid()));
             for (int i = 0; found != null && i < found.partitions().size(); i++) {
-                ends.put(new TopicPartition(topic.name(), i), found.partitions().get(i));
+                ends.put(
+                        new TopicPartition(topic.getName(), i),
+                        found.partitions().get(i));
             }
         }
         return ends;
@@ -253,14 +256,14 @@ record Switchover(SwitchedCluster here, String process) {
 
     /** Makes the cluster that this one has replaced read-only, unless it already is. */
     void demote(SwitchedCluster replaced) {
-        Status own = here.describe();
-        Status old = replaced.describe();
+        DescribeStandbyResponse own = here.describe();
+        DescribeStandbyResponse old = replaced.describe();
         refuseIf(
-                !old.clusterId().equals(own.role().peer().clusterId()),
-                "this cluster has replaced " + own.role().peer() + ", not cluster " + old.clusterId());
-        if (old.role().acceptsWrites() && old.role().epoch() < own.role().epoch()) {
+                !old.getClusterId().equals(roleOf(own).peer().clusterId()),
+                "this cluster has replaced " + roleOf(own).peer() + ", not cluster " + old.getClusterId());
+        if (roleOf(old).acceptsWrites() && roleOf(old).epoch() < roleOf(own).epoch()) {
             ClusterRole demoted =
-                    old.role().next(Kind.DEMOTED, process).withPeer(new Peer(own.clusterId(), here.address()));
+                    roleOf(old).next(Kind.DEMOTED, process).withPeer(new Peer(own.getClusterId(), here.address()));
             replaced.changeRole(demoted);
             replaced.seal(demoted.version(), plainSeals(topicsOf(old)));
         }
@@ -272,11 +275,11 @@ record Switchover(SwitchedCluster here, String process) {
      * @param export saves the tails durably, or throws. It is not called if an earlier attempt has done that.
      */
     void failBack(SwitchedCluster primary, Consumer<FailbackPlan> export, boolean dryRun) {
-        Status own = here.describe();
-        Status other = primary.describe();
+        DescribeStandbyResponse own = here.describe();
+        DescribeStandbyResponse other = primary.describe();
         checkFailback(own, other);
-        ClusterRole role = own.role();
-        Peer peer = new Peer(other.clusterId(), primary.address());
+        ClusterRole role = roleOf(own);
+        Peer peer = new Peer(other.getClusterId(), primary.address());
         if (role.kind() == Kind.STANDBY) {
             return;
         } else if (dryRun) {
@@ -292,13 +295,13 @@ record Switchover(SwitchedCluster here, String process) {
         if (role.kind() == Kind.DEMOTED) {
             // If this process was paused, the clusters may have switched again, which makes the plan wrong.
             refuseIf(
-                    here.describe().role().version() != role.version(),
+                    roleOf(here.describe()).version() != role.version(),
                     "another command has changed the role of this cluster; check it with 'millrace standby status'");
             export.accept(plan);
             role = role.next(Kind.FAILING_BACK, process)
                     .withPeer(peer)
-                    .withEpoch(other.role().epoch())
-                    .withOffsetGap(other.role().offsetGap());
+                    .withEpoch(roleOf(other).epoch())
+                    .withOffsetGap(roleOf(other).offsetGap());
             here.changeRole(role);
         }
         here.seal(role.version(), plan.seals());
@@ -310,15 +313,15 @@ record Switchover(SwitchedCluster here, String process) {
         here.changeRole(role.next(Kind.STANDBY, process));
     }
 
-    private static void checkFailback(Status own, Status other) {
-        ClusterRole role = own.role();
+    private static void checkFailback(DescribeStandbyResponse own, DescribeStandbyResponse other) {
+        ClusterRole role = roleOf(own);
         boolean hasJoined = role.kind() == Kind.FAILING_BACK || role.kind() == Kind.STANDBY;
         refuseIf(
                 role.kind() == Kind.PROMOTING
-                        || !other.role().acceptsWrites()
-                        || !other.role().peer().clusterId().equals(own.clusterId())
-                        || other.role().epoch() != role.epoch() + (hasJoined ? 0 : 1),
-                "cluster " + other.clusterId() + " (" + describe(other.role()) + ") has not replaced this one ("
+                        || !roleOf(other).acceptsWrites()
+                        || !roleOf(other).peer().clusterId().equals(own.getClusterId())
+                        || roleOf(other).epoch() != role.epoch() + (hasJoined ? 0 : 1),
+                "cluster " + other.getClusterId() + " (" + describe(roleOf(other)) + ") has not replaced this one ("
                         + describe(role) + "). Run the failback on the old primary, and name the new one with --from");
     }
 
@@ -329,24 +332,28 @@ record Switchover(SwitchedCluster here, String process) {
      * @param primary the status of {@code other}, which is the new primary
      */
     private FailbackPlan planFailback(
-            List<TopicIdentity> topics, Map<TopicPartition, Long> ends, Status primary, SwitchedCluster other) {
+            List<TopicIdentity> topics,
+            Map<TopicPartition, Long> ends,
+            DescribeStandbyResponse primary,
+            SwitchedCluster other) {
         Map<String, String> store = other.readCopierStore();
-        Set<String> remaining = primary.topics().stream().map(Lineage::topicId).collect(Collectors.toSet());
+        Set<String> remaining =
+                primary.getTopicsList().stream().map(Lineage::topicId).collect(Collectors.toSet());
         Set<String> unflushed = here.unflushedTopics();
         Map<String, Divergence> bySource = new HashMap<>();
-        Lineage.divergences(primary.role().epoch() - 1, store).values().forEach(it -> bySource.put(it.sourceId(), it));
+        Lineage.divergences(roleOf(primary).epoch() - 1, store).values().forEach(it -> bySource.put(it.sourceId(), it));
         Set<String> compacted = here.compactedTopics();
-        long gap = primary.role().offsetGap();
-        String origin = Lineage.originOf(primary.role().withPeer(new Peer(primary.clusterId(), "")));
+        long gap = roleOf(primary).offsetGap();
+        String origin = Lineage.originOf(roleOf(primary).withPeer(new Peer(primary.getClusterId(), "")));
         var plan = new FailbackPlan(
                 new ArrayList<>(), new ArrayList<>(), new TreeMap<>(), new TreeMap<>(), new ArrayList<>());
-        plan.origins().putAll(CheckpointStore.none(primary.role().epoch()));
+        plan.origins().putAll(CheckpointStore.none(roleOf(primary).epoch()));
         plan.origins().putAll(Lineage.inherited(store));
         for (TopicIdentity topic : topics) {
             Divergence divergence = bySource.get(Lineage.topicId(topic));
             List<PartitionEnd> common = divergence == null ? List.of() : divergence.partitions();
-            boolean isCompacted = compacted.contains(topic.name());
-            List<SealTarget> seals = new ArrayList<>();
+            boolean isCompacted = compacted.contains(topic.getName());
+            List<SealPartitionsRequest.Target> seals = new ArrayList<>();
             for (TopicPartition partition : partitionsOf(topic).toList()) {
                 PartitionEnd copy =
                         partition.partition() < common.size() ? common.get(partition.partition()) : PartitionEnd.at(0);
@@ -356,7 +363,7 @@ record Switchover(SwitchedCluster here, String process) {
                 long from = copy.end();
                 long end = ends.getOrDefault(partition, 0L);
                 long unique = Math.min(from, end);
-                boolean mayHaveLost = end < from || (gap > 0 && unflushed.contains(topic.name()));
+                boolean mayHaveLost = end < from || (gap > 0 && unflushed.contains(topic.getName()));
                 if (divergence == null || !remaining.contains(divergence.copyId())) {
                     unique = mayHaveLost ? 0 : unique;
                 } else if (unique > 0 && (mayHaveLost || end > from)) {
@@ -376,29 +383,24 @@ record Switchover(SwitchedCluster here, String process) {
                 // compacted partition must have no such records, because they may have replaced values that the new
                 // primary still has.
                 if (unique == from && end - from <= gap && !(isCompacted && hasTail)) {
-                    seals.add(new SealTarget(
-                            partition,
-                            end > from ? from : from + gap,
-                            from + gap,
-                            copy.discarded(),
-                            OptionalLong.empty()));
+                    seals.add(StandbyMessages.gapSeal(
+                            partition, end > from ? from : from + gap, from + gap, copy.discarded()));
                 }
             }
-            if (divergence != null && seals.size() == topic.partitions() && common.size() == topic.partitions()) {
+            if (divergence != null && seals.size() == topic.getPartitions() && common.size() == topic.getPartitions()) {
                 plan.seals().addAll(seals);
                 for (int i = 0; gap > 0 && i < seals.size(); i++) {
                     plan.gaps()
                             .put(
-                                    seals.get(i).partition(),
+                                    StandbyMessages.partitionOf(seals.get(i)),
                                     new OffsetGaps.Gap(
                                             common.get(i).readableEnd(),
-                                            seals.get(i).skipTo()));
+                                            seals.get(i).getSkipTo()));
                 }
-                plan.origins()
-                        .put(topic.uuid().toString(), CopierStore.encode(new Origin(origin, divergence.copyId())));
-                plan.origins().put(Lineage.DOUBT + topic.uuid(), "");
+                plan.origins().put(topic.getUuid(), CopierStore.encode(new Origin(origin, divergence.copyId())));
+                plan.origins().put(Lineage.DOUBT + topic.getUuid(), "");
             } else {
-                plan.deleted().add(topic.name());
+                plan.deleted().add(topic.getName());
             }
         }
         return plan;
@@ -428,26 +430,27 @@ record Switchover(SwitchedCluster here, String process) {
     }
 
     /** Returns where the logs end now, for a dry run. */
-    Map<TopicPartition, Long> currentEnds(Status own) {
+    Map<TopicPartition, Long> currentEnds(DescribeStandbyResponse own) {
         return topicsOf(own).stream()
                 .flatMap(Switchover::partitionsOf)
                 .collect(Collectors.toMap(it -> it, it -> here.bounds(it).highWatermark()));
     }
 
-    static List<TopicIdentity> topicsOf(Status cluster) {
-        return cluster.topics().stream()
-                .filter(topic -> !topic.name().equals(CopierStore.TOPIC))
+    static List<TopicIdentity> topicsOf(DescribeStandbyResponse cluster) {
+        return cluster.getTopicsList().stream()
+                .filter(topic -> !topic.getName().equals(CopierStore.TOPIC))
                 .toList();
     }
 
     private static Stream<TopicPartition> partitionsOf(TopicIdentity topic) {
-        return IntStream.range(0, topic.partitions()).mapToObj(number -> new TopicPartition(topic.name(), number));
+        return IntStream.range(0, topic.getPartitions())
+                .mapToObj(number -> new TopicPartition(topic.getName(), number));
     }
 
-    private static List<SealTarget> plainSeals(List<TopicIdentity> topics) {
+    private static List<SealPartitionsRequest.Target> plainSeals(List<TopicIdentity> topics) {
         return topics.stream()
                 .flatMap(Switchover::partitionsOf)
-                .map(partition -> new SealTarget(partition, SAME_CHECKPOINT))
+                .map(partition -> StandbyMessages.checkpointSeal(partition, SAME_CHECKPOINT))
                 .toList();
     }
 

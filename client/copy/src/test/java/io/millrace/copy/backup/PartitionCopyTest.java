@@ -136,6 +136,11 @@ class PartitionCopyTest implements PartitionReader {
     }
 
     @Override
+    public Bytes readBatches(long topicId, long offset, FetchOptions options) {
+        throw new UnsupportedOperationException();
+    }
+
+    @Override
     public TopicPartition partition() {
         return new TopicPartition("t", 0);
     }

@@ -219,9 +219,17 @@ public final class DefaultAdmin implements Admin {
 
     @Override
     public List<TopicDescription> listTopics(boolean includeInternal) {
-        ListTopicsRequest request = ListTopicsRequest.newBuilder()
+        return listTopics(ListTopicsRequest.newBuilder()
                 .setIncludeInternal(includeInternal)
-                .build();
+                .build());
+    }
+
+    @Override
+    public List<TopicDescription> currentTopics() {
+        return listTopics(ListTopicsRequest.newBuilder().setLinearizable(true).build());
+    }
+
+    private List<TopicDescription> listTopics(ListTopicsRequest request) {
         return Futures.await(caller.read(AdminServiceGrpc.getListTopicsMethod(), request)).getTopicsList().stream()
                 .map(AdminResponses::topic)
                 .sorted(Comparator.comparing(TopicDescription::name))

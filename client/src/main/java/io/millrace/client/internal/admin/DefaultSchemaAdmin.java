@@ -4,8 +4,10 @@ import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.schema.SchemaAdmin;
 import io.millrace.client.admin.schema.SchemaSource;
 import io.millrace.client.admin.schema.SchemaVersion;
+import io.millrace.client.common.CallOptions;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.protocol.protobuf.SchemaConfigConversions;
 import io.millrace.protocol.v1.AlterSchemaConfigRequest;
 import io.millrace.protocol.v1.CheckSchemaRequest;
 import io.millrace.protocol.v1.DeleteSubjectRequest;
@@ -14,7 +16,6 @@ import io.millrace.protocol.v1.GetSchemaRequest;
 import io.millrace.protocol.v1.GetSubjectVersionRequest;
 import io.millrace.protocol.v1.ListSubjectVersionsRequest;
 import io.millrace.protocol.v1.RegisterSchemaRequest;
-import io.millrace.protocol.v1.SchemaConfig;
 import io.millrace.protocol.v1.SchemaConfigResponse;
 import io.millrace.protocol.v1.SchemaDefinition;
 import io.millrace.protocol.v1.SchemaServiceGrpc;
@@ -22,9 +23,7 @@ import io.millrace.protocol.v1.SubjectVersion;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 import java.util.UUID;
-import java.util.function.Function;
 
 /** The {@link SchemaAdmin} that calls {@code SchemaService}. */
 public final class DefaultSchemaAdmin implements SchemaAdmin {
@@ -43,7 +42,7 @@ public final class DefaultSchemaAdmin implements SchemaAdmin {
     public SchemaVersion register(String subject, SchemaSource schema, int id, int version) {
         var request = RegisterSchemaRequest.newBuilder().setSubject(subject).setSchema(definition(schema));
         request.setId(id).setVersion(version);
-        return versionOf(call(SchemaServiceGrpc.getRegisterSchemaMethod(), request.build()));
+        return versionOf(change(SchemaServiceGrpc.getRegisterSchemaMethod(), request.build()));
     }
 
     @Override
@@ -97,8 +96,7 @@ public final class DefaultSchemaAdmin implements SchemaAdmin {
                 .setSubject(subject)
                 .setVersion(version)
                 .setPermanent(permanent);
-        return Futures.await(caller.change(SchemaServiceGrpc.getDeleteSubjectMethod(), request.build(), false))
-                .getVersionsList();
+        return call(SchemaServiceGrpc.getDeleteSubjectMethod(), request.build()).getVersionsList();
     }
 
     @Override
@@ -109,17 +107,8 @@ public final class DefaultSchemaAdmin implements SchemaAdmin {
 
     @Override
     public Settings alterSettings(String subject, Map<String, String> settings, List<String> reset, boolean force) {
-        var request = AlterSchemaConfigRequest.newBuilder().setSubject(subject).setForce(force);
-        reset.forEach(name -> choose("the setting to reset", name, List.of("compatibility", "mode"), it -> it));
-        request.setResetCompatibility(reset.contains("compatibility")).setResetMode(reset.contains("mode"));
-        settings.forEach((name, value) -> {
-            var field = choose("the setting", name, SchemaConfig.getDescriptor().getFields(), it -> it.getName());
-            List<?> values = name.equals("normalize")
-                    ? List.of(true, false)
-                    : field.getEnumType().getValues();
-            request.getConfigBuilder().setField(field, choose(name, value, values, Object::toString));
-        });
-        return settingsOf(call(SchemaServiceGrpc.getAlterSchemaConfigMethod(), request.build()));
+        var request = SchemaConfigConversions.toRequest(subject, settings, reset, force);
+        return settingsOf(change(SchemaServiceGrpc.getAlterSchemaConfigMethod(), request));
     }
 
     @Override
@@ -131,19 +120,16 @@ public final class DefaultSchemaAdmin implements SchemaAdmin {
     @Override
     public void reserveIds(int lastId) {
         var request = AlterSchemaConfigRequest.newBuilder().setLastId(lastId);
-        call(SchemaServiceGrpc.getAlterSchemaConfigMethod(), request.build());
-    }
-
-    private static <T> T choose(String what, String name, List<T> choices, Function<T, String> nameOf) {
-        List<String> names = choices.stream().map(nameOf).toList();
-        if (!names.contains(name)) {
-            throw new IllegalArgumentException(what + " is '" + name + "', but must be one of " + names);
-        }
-        return choices.get(names.indexOf(name));
+        change(SchemaServiceGrpc.getAlterSchemaConfigMethod(), request.build());
     }
 
     private <ReqT, RespT> RespT call(MethodDescriptor<ReqT, RespT> method, ReqT request) {
-        return Futures.await(caller.read(method, request));
+        return Futures.await(caller.send(method, request));
+    }
+
+    /** Sends an idempotent change in short attempts, so that a broker that hangs does not block a serializer. */
+    private <ReqT, RespT> RespT change(MethodDescriptor<ReqT, RespT> method, ReqT request) {
+        return Futures.await(caller.send(method, request, CallOptions.RETRY_LIKE_READ));
     }
 
     private static SchemaDefinition.Builder definition(SchemaSource schema) {
@@ -167,12 +153,8 @@ public final class DefaultSchemaAdmin implements SchemaAdmin {
     }
 
     private static Settings settingsOf(SchemaConfigResponse response) {
-        return new Settings(toMap(response.getConfigured()), toMap(response.getEffective()));
-    }
-
-    private static Map<String, String> toMap(SchemaConfig config) {
-        Map<String, String> settings = new TreeMap<>();
-        config.getAllFields().forEach((field, value) -> settings.put(field.getName(), value.toString()));
-        return settings;
+        return new Settings(
+                SchemaConfigConversions.toMap(response.getConfigured()),
+                SchemaConfigConversions.toMap(response.getEffective()));
     }
 }

@@ -1,5 +1,7 @@
 package io.millrace.client.internal.consumer;
 
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.FetchOptions;
 import io.millrace.client.consumer.FetchedRecords;
 import io.millrace.client.consumer.IsolationLevel;
@@ -7,9 +9,12 @@ import io.millrace.client.consumer.OffsetRange;
 import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.ConnectionPool;
+import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.RetryingCaller.Reply;
+import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.RecordCursor;
 import io.millrace.protocol.record.StoredRecord;
@@ -23,6 +28,7 @@ import io.millrace.protocol.v1.ReadFrom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 
@@ -77,13 +83,25 @@ public final class DefaultPartitionReader implements PartitionReader {
                 .thenApply(response -> decode(offset, response, options.isolationLevel()));
     }
 
+    @Override
+    public Bytes readBatches(long topicId, long offset, FetchOptions options) {
+        FetchResponse response = Futures.await(fetchUnthrottled(offset, options));
+        if (topicId != 0 && response.getTopicId() != topicId) {
+            throw new MillraceException(
+                    ErrorCode.UNKNOWN_TOPIC,
+                    "topic " + partition.topic() + " was deleted and created again",
+                    Map.of("topic", partition.topic()));
+        }
+        return ByteStrings.toBytes(response.getRecordBatches());
+    }
+
     /** Fetches undecoded batches. The future may complete on an I/O thread, so dependent stages must be quick. */
     CompletableFuture<FetchResponse> fetchEncoded(long offset, FetchOptions options) {
         return send(FetchRequest.newBuilder(), offset, options);
     }
 
     /** Fetches undecoded batches without a quota, which needs a super user. */
-    public CompletableFuture<FetchResponse> fetchUnthrottled(long offset, FetchOptions options) {
+    CompletableFuture<FetchResponse> fetchUnthrottled(long offset, FetchOptions options) {
         return send(FetchRequest.newBuilder().setUnthrottled(true), offset, options);
     }
 

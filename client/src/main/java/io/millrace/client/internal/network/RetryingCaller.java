@@ -1,6 +1,7 @@
 package io.millrace.client.internal.network;
 
 import io.grpc.MethodDescriptor;
+import io.millrace.client.common.CallOptions;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
@@ -176,7 +177,18 @@ public final class RetryingCaller implements AutoCloseable {
      * an unknown outcome.
      */
     public <ReqT, RespT> CompletableFuture<RespT> send(MethodDescriptor<ReqT, RespT> method, ReqT message) {
-        return method.isSafe() ? read(method, message) : change(method, message, method.isIdempotent());
+        return send(method, message, CallOptions.DEFAULT);
+    }
+
+    /** Like {@link #send(MethodDescriptor, Object)}, with other retries or longer timeouts. */
+    public <ReqT, RespT> CompletableFuture<RespT> send(
+            MethodDescriptor<ReqT, RespT> method, ReqT message, CallOptions options) {
+        boolean isLikeRead = method.isSafe() || options.retriesLikeRead();
+        Duration timeout = settings.timeout().plus(options.extraTime());
+        Duration attemptTimeout = isLikeRead ? settings.attemptTimeout().plus(options.extraTime()) : timeout;
+        boolean idempotent = isLikeRead || method.isIdempotent();
+        return call(new Request<>(method, message, Route.AnyBroker.ANY, idempotent, attemptTimeout, timeout))
+                .thenApply(Reply::message);
     }
 
     /** Sends a read-only request to any broker, with retries and the client's default timeouts. */

@@ -9,6 +9,7 @@ import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
 import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.client.queue.QueueConsumer;
+import io.millrace.copy.standby.StandbyClient;
 import io.millrace.protocol.Bytes;
 import io.millrace.testing.Await;
 import java.io.IOException;
@@ -134,17 +135,15 @@ final class StandbyBenchMain extends PairedBench {
 
     /** Returns once the new copier has reported that it has caught up. */
     private Process startCopier(Region primary, Region standby) throws Exception {
-        var admin = standby.client().standby();
-        long version = Await.untilReturned(admin::describe).role().version();
+        var admin = new StandbyClient(standby.client());
+        long version = Await.untilReturned(admin::describe).getRole().getVersion();
         Process copier = standby.standby("start", primary.asSource());
         Await.until(
                 "the standby has caught up",
                 () -> {
                     requireNoFailure(copier);
-                    return admin.status()
-                            .copier()
-                            .filter(report -> report.roleVersion() > version && report.caughtUp())
-                            .isPresent();
+                    var progress = admin.status().getProgress();
+                    return progress.getRoleVersion() > version && progress.getCaughtUp();
                 },
                 caughtUp -> caughtUp,
                 COPY_TIMEOUT);
@@ -159,12 +158,11 @@ final class StandbyBenchMain extends PairedBench {
             Thread.sleep(warmUpSeconds * 1_000L);
             long before = load.committed();
             for (long start = System.nanoTime(); secondsSince(start) < seconds; Thread.sleep(PROBE_INTERVAL_MILLIS)) {
-                ageMillis.recordValue(standby.client()
-                        .standby()
-                        .status()
-                        .copier()
-                        .orElseThrow()
-                        .stateAgeMillis());
+                var status = new StandbyClient(standby.client()).status();
+                if (!status.hasProgress()) {
+                    throw new IllegalStateException("the broker has no report of the copier");
+                }
+                ageMillis.recordValue(status.getProgress().getStateAgeMillis());
             }
             record("checkpoint age", "records/s", (double) (load.committed() - before) * records / seconds);
         }

@@ -1,5 +1,7 @@
 package io.millrace.cluster.combined;
 
+import static io.millrace.copy.standby.StandbyMessages.roleOf;
+
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.Fault;
@@ -19,7 +21,8 @@ import io.millrace.cluster.combined.model.Rule;
 import io.millrace.cluster.combined.plan.Feature;
 import io.millrace.cluster.combined.plan.Plan;
 import io.millrace.cluster.disk.WrongDisk;
-import io.millrace.protocol.standby.CopierReport;
+import io.millrace.copy.standby.StandbyClient;
+import io.millrace.protocol.v1.CopierProgress;
 import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -111,8 +114,8 @@ final class Switches {
         Set<String> recopied = new TreeSet<>();
         Await.untilAsserted(() -> {
             long askedAt = history.now();
-            CopierReport report = copierReport();
-            List<String> named = RECOPY.matcher(report.problems().toString())
+            CopierProgress report = copierReport();
+            List<String> named = RECOPY.matcher(report.getProblemsList().toString())
                     .results()
                     .map(found -> found.group(1))
                     .toList();
@@ -167,17 +170,20 @@ final class Switches {
         return since;
     }
 
-    private CopierReport copierReport() throws InterruptedException {
+    private CopierProgress copierReport() throws InterruptedException {
         if (!copier.orElseThrow().isAlive()) {
             throw new InterruptedException("the copier has exited; see its log in " + sites.directory);
         }
-        return other.orElseThrow().client().standby().status().copier().orElseThrow();
+        var status = new StandbyClient(other.orElseThrow().client()).status();
+        return Optional.of(status.getProgress())
+                .filter(it -> status.hasProgress())
+                .orElseThrow();
     }
 
-    private static void requireCaughtUp(long since, long askedAt, CopierReport report) {
+    private static void requireCaughtUp(long since, long askedAt, CopierProgress report) {
         long elapsedMillis = (askedAt - since) / 1_000;
-        long ageMillis = Math.max(report.stateAgeMillis(), report.lagMillis() + report.contactAgeMillis());
-        if (!report.caughtUp() || !report.problems().isEmpty() || ageMillis + 1_000 >= elapsedMillis) {
+        long ageMillis = Math.max(report.getStateAgeMillis(), report.getLagMillis() + report.getContactAgeMillis());
+        if (!report.getCaughtUp() || !report.getProblemsList().isEmpty() || ageMillis + 1_000 >= elapsedMillis) {
             throw new AssertionError("the standby has not caught up: " + report);
         }
     }
@@ -218,7 +224,8 @@ final class Switches {
         Await.until(
                 "the primary is read-only",
                 () -> !promotion.isAlive()
-                        || !sites.primary().client().standby().describe().role().acceptsWrites());
+                        || !roleOf(new StandbyClient(sites.primary().client()).describe())
+                                .acceptsWrites());
         promotion.destroyForcibly().waitFor();
         if (sites.primary().tryRun("standby resume", TIMEOUT).exitCode() != 0) {
             standby.run("standby promote", TIMEOUT);

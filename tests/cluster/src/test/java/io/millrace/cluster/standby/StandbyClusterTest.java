@@ -10,7 +10,8 @@ import io.millrace.client.MillraceClient;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.standby.Applications.Load;
 import io.millrace.cluster.standby.Applications.Order;
-import io.millrace.protocol.standby.CopierReport;
+import io.millrace.copy.standby.StandbyClient;
+import io.millrace.protocol.v1.CopierProgress;
 import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -179,25 +180,26 @@ class StandbyClusterTest {
         Path log = Files.createTempFile(directory, "copier", ".log");
         try (MillraceClient client =
                 standby.clientBuilder().timeout(Await.TIMEOUT).build()) {
-            long version = Await.untilReturned(() -> client.standby().describe())
-                    .role()
-                    .version();
+            long version = Await.untilReturned(() -> new StandbyClient(client).describe())
+                    .getRole()
+                    .getVersion();
             Process copier = standby.spawn(log, command(List.of("start", from(primary)), options));
-            Callable<Optional<CopierReport>> report = () -> {
+            Callable<Optional<CopierProgress>> report = () -> {
                 assertThat(copier.isAlive())
                         .as(() -> ProcessCluster.tail(Path.of(log + ".err")))
                         .isTrue();
-                return client.standby().status().copier().filter(it -> it.roleVersion() > version);
+                return Optional.of(new StandbyClient(client).status().getProgress())
+                        .filter(it -> it.getRoleVersion() > version);
             };
-            Await.until("the copier has caught up", report, latest -> latest.filter(CopierReport::caughtUp)
+            Await.until("the copier has caught up", report, latest -> latest.filter(CopierProgress::getCaughtUp)
                     .isPresent());
             long caughtUpNanos = System.nanoTime();
             Await.until("the copier has copied the positions", () -> {
                 long elapsedMillis =
                         Duration.ofNanos(System.nanoTime() - caughtUpNanos).toMillis();
                 return report.call()
-                        .filter(it -> it.stateAgeMillis() < elapsedMillis
-                                && it.problems().isEmpty())
+                        .filter(it -> it.getStateAgeMillis() < elapsedMillis
+                                && it.getProblemsList().isEmpty())
                         .isPresent();
             });
             return copier;

@@ -18,8 +18,10 @@ import io.millrace.copy.replay.ExportSink;
 import io.millrace.copy.replay.FailbackExport;
 import io.millrace.copy.replay.FailbackExport.Range;
 import io.millrace.copy.standby.PeerClients;
+import io.millrace.copy.standby.StandbyClient;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.protobuf.StandbyConversions;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.security.CertifiedKey;
@@ -220,24 +222,20 @@ class StandbyToolsTest {
     void reportReachesTheStatusTheMetricsAndTheHealthCheck() throws IOException {
         assertThat(cli(0, "status")).contains("PRIMARY", "accepts writes");
         assertThat(get("/metrics")).contains("millrace_standby_lag_records NaN");
-        newPrimary.standby().describe().topics().forEach(topic -> newPrimary
-                .admin()
-                .deleteTopic(topic.name()));
-        newPrimary
-                .standby()
-                .changeRole(ClusterRole.INITIAL
-                        .next(ClusterRole.Kind.STANDBY, "test")
-                        .withPeer(new ClusterRole.Peer("east", "east:9092")));
+        var standby = new StandbyClient(newPrimary);
+        standby.describe().getTopicsList().forEach(topic -> newPrimary.admin().deleteTopic(topic.getName()));
+        standby.changeRole(ClusterRole.INITIAL
+                .next(ClusterRole.Kind.STANDBY, "test")
+                .withPeer(new ClusterRole.Peer("east", "east:9092")));
         var lag = new CopierReport.PartitionLag(new TopicPartition("orders", 0), 5, 12);
         Await.untilAsserted(() -> assertThat(cli(0, "status")).contains("no report", "standby start"));
         Await.untilAsserted(() -> {
-            newPrimary
-                    .standby()
-                    .report(new CopierReport(1, 7, 0, true, 0, 0, List.of(lag), List.of("a problem"), true));
+            standby.report(StandbyConversions.toProto(
+                    new CopierReport(1, 7, 0, true, 0, 0, List.of(lag), List.of("a problem"), true)));
             assertThat(cli(0, "status")).contains("running", "7 records", "orders-0", "a problem", "east:9092");
             assertThat(get("/api/v1/health")).contains("STANDBY_COPY_INCOMPLETE");
         });
-        assertThat(cli(0, "status --json")).contains("\"role\":\"STANDBY\"", "\"lagRecords\":7");
+        assertThat(cli(0, "status --json")).contains("\"kind\":\"STANDBY\"", "\"lagRecords\":7");
         assertThat(get("/metrics")).contains("millrace_standby_lag_records 7", "standby_role{role=\"STANDBY\"} 1");
         assertThat(get("/api/v1/standby").replaceAll("[\\s\"]", ""))
                 .contains("kind:STANDBY", "peerAddress:east:9092", "partition:0", "sourceEnd:12", "caughtUp:true");

@@ -2,18 +2,17 @@ package io.millrace.copy.standby;
 
 import static io.millrace.copy.CopyException.refuseIf;
 
-import io.millrace.client.admin.recovery.BackupAdmin.LogBounds;
-import io.millrace.client.admin.recovery.StandbyAdmin.SealTarget;
-import io.millrace.client.admin.recovery.StandbyAdmin.Status;
-import io.millrace.client.admin.recovery.StandbyAdmin.TopicIdentity;
 import io.millrace.copy.CopyException;
+import io.millrace.copy.log.LogBounds;
 import io.millrace.partition.producer.Seal;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.protobuf.StandbyConversions;
 import io.millrace.protocol.record.DiscardedRange;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.standby.ClusterRole;
-import java.time.Duration;
+import io.millrace.protocol.v1.DescribeStandbyResponse;
+import io.millrace.protocol.v1.SealPartitionsRequest;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -91,12 +90,15 @@ final class ModelCluster implements SwitchedCluster {
     }
 
     @Override
-    public Status describe() {
+    public DescribeStandbyResponse describe() {
         beforeCall.run();
-        var listed = topics.keySet().stream()
-                .map(name -> new TopicIdentity(name, topic(name).uuid.getMostSignificantBits(), topic(name).uuid, 1))
-                .toList();
-        return new Status(id, role(), Optional.empty(), Duration.ZERO, listed, 0);
+        var status = DescribeStandbyResponse.newBuilder().setClusterId(id).setRole(StandbyConversions.toProto(role()));
+        topics.forEach((name, topic) -> status.addTopicsBuilder()
+                .setName(name)
+                .setId(topic.uuid.getMostSignificantBits())
+                .setUuid(topic.uuid.toString())
+                .setPartitions(1));
+        return status.build();
     }
 
     @Override
@@ -109,21 +111,26 @@ final class ModelCluster implements SwitchedCluster {
     }
 
     @Override
-    public Map<TopicPartition, LogBounds> seal(long version, List<SealTarget> targets) {
+    public Map<TopicPartition, LogBounds> seal(long version, List<SealPartitionsRequest.Target> targets) {
         Map<TopicPartition, LogBounds> sealed = new LinkedHashMap<>();
-        for (SealTarget target : targets) {
+        for (SealPartitionsRequest.Target target : targets) {
             call(version);
-            ModelTopic topic = topic(target.partition().topic());
+            ModelTopic topic = topic(target.getTopic());
             topic.seal = topic.seal.next(
-                    version, Seal.NO_CHECKPOINT, List.of(new DiscardedRange(target.discardFrom(), target.skipTo())), 0);
-            topic.end = Math.max(topic.end, target.skipTo());
-            sealed.put(target.partition(), bounds(target.partition()));
+                    version,
+                    Seal.NO_CHECKPOINT,
+                    List.of(new DiscardedRange(target.getDiscardFrom(), target.getSkipTo())),
+                    0);
+            topic.end = Math.max(topic.end, target.getSkipTo());
+            TopicPartition partition = StandbyMessages.partitionOf(target);
+            sealed.put(partition, bounds(partition));
         }
         return sealed;
     }
 
     @Override
-    public Map<TopicPartition, LogBounds> sealAndEndTransactions(long version, List<SealTarget> targets) {
+    public Map<TopicPartition, LogBounds> sealAndEndTransactions(
+            long version, List<SealPartitionsRequest.Target> targets) {
         return seal(version, targets);
     }
 

@@ -19,6 +19,7 @@ import io.millrace.client.queue.QueueMessage;
 import io.millrace.client.scheduler.HalfMessageProducer;
 import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.log.CopierStore;
+import io.millrace.copy.log.LogBounds;
 import io.millrace.copy.log.LogReader;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
@@ -258,7 +259,7 @@ class StandbyCheckpointTest {
         try (var copier = copier()) {
             copier.copyRecords();
         }
-        assertThat(west.backups().bounds(new TopicPartition("jobs0", 0)).start())
+        assertThat(LogBounds.read(west, new TopicPartition("jobs0", 0)).start())
                 .as("a group's offset in the stored checkpoint is still in range")
                 .isEqualTo(1);
     }
@@ -555,7 +556,7 @@ class StandbyCheckpointTest {
                 .forEachRecord(
                         partition,
                         0,
-                        client.backups().bounds(partition).lastStable(),
+                        LogBounds.read(client, partition).lastStable(),
                         it -> values.add(Objects.requireNonNull(it.value()).toUtf8()));
         return values;
     }

@@ -1,12 +1,12 @@
 package io.millrace.copy.standby;
 
+import static io.millrace.copy.standby.StandbyMessages.roleOf;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.cli.MillraceCli;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.recovery.StandbyAdmin;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
@@ -70,15 +70,15 @@ class StandbyCommandsTest {
     }
 
     private void startCopier(MillraceExtension here, String options) {
-        StandbyAdmin standby = here.cluster().client().standby();
-        long version = standby.status().role().version();
+        var standby = new StandbyClient(here.cluster().client());
+        long version = standby.status().getRole().getVersion();
         Thread copier = new Thread(() -> run(here, "start" + options));
         copiers.add(copier);
         copier.start();
-        Await.until("the copier has caught up", () -> standby.status()
-                .copier()
-                .filter(it -> it.roleVersion() > version && it.caughtUp())
-                .isPresent());
+        Await.until(
+                "the copier has caught up",
+                () -> standby.status().getProgress(),
+                it -> it.getRoleVersion() > version && it.getCaughtUp());
     }
 
     @AfterEach
@@ -166,7 +166,7 @@ class StandbyCommandsTest {
             assertThat(run(EAST, command)).startsWith("1 ");
         }
         assertThat(List.of(east, west))
-                .allMatch(it -> it.standby().describe().role().equals(ClusterRole.INITIAL));
+                .allMatch(it -> roleOf(new StandbyClient(it).describe()).equals(ClusterRole.INITIAL));
     }
 
     private void followsChanges() throws InterruptedException {
@@ -202,17 +202,16 @@ class StandbyCommandsTest {
                                 .anyMatch(it -> it.name().equals("replicated"))
                         && west.importer("replicated", 0).endOffset() == 1);
         EAST.cluster().startBroker(3);
-        Await.until("the copier has caught up", () -> west.standby()
-                .status()
-                .copier()
-                .filter(it -> it.caughtUp() && it.problems().isEmpty())
-                .isPresent());
+        Await.until(
+                "the copier has caught up",
+                () -> new StandbyClient(west).status().getProgress(),
+                it -> it.getCaughtUp() && it.getProblemsCount() == 0);
         stopCopiers();
     }
 
     private void reportsATombstoneThatItMayHaveMissed() throws InterruptedException {
         east.importer("table", 0).append(1, List.of(), 5);
-        long version = west.standby().describe().role().version();
+        long version = roleOf(new StandbyClient(west).describe()).version();
         try (var copier = MillraceClient.builder()
                 .bootstrap(WEST.cluster().bootstrap())
                 .roleVersion(version)

@@ -1,8 +1,8 @@
 package io.millrace.copy.standby;
 
 import static io.millrace.copy.CopyException.refuseIf;
+import static io.millrace.copy.standby.StandbyMessages.roleOf;
 
-import io.millrace.client.admin.recovery.StandbyAdmin.Status;
 import io.millrace.copy.CopyException;
 import io.millrace.copy.log.CopierStore;
 import io.millrace.copy.log.Origin;
@@ -10,6 +10,7 @@ import io.millrace.copy.standby.ModelCluster.ModelTopic;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.ClusterRole.Kind;
 import io.millrace.protocol.standby.ClusterRole.Peer;
+import io.millrace.protocol.v1.DescribeStandbyResponse;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -155,9 +156,9 @@ public final class StandbySimulation {
     }
 
     private Copier start(ModelCluster here) {
-        Status source = other(here).describe();
+        DescribeStandbyResponse source = other(here).describe();
         ClusterRole next =
-                command(here).checkStart(here.describe(), new Peer(source.clusterId(), "address"), source.role());
+                command(here).checkStart(here.describe(), new Peer(source.getClusterId(), "address"), roleOf(source));
         here.changeRole(next);
         copiers.add(new Copier(here, next));
         return copiers.get(copiers.size() - 1);
@@ -188,7 +189,7 @@ public final class StandbySimulation {
     }
 
     private void failOver(ModelCluster here) {
-        ClusterRole role = here.describe().role();
+        ClusterRole role = roleOf(here.describe());
         Switchover.requireKind(role, Kind.STANDBY, Kind.PROMOTING, Kind.FAILING_BACK);
         if (mode != Mode.PLANNED || role.kind() == Kind.PROMOTING) {
             long lag =

@@ -44,7 +44,7 @@ class StandbySimulationTest {
             new Patch(SWITCHOVER, "here.seal(role.version(), seals);", ""),
             new Patch(SWITCHOVER, "end > from ? from : from + gap", "from + gap"),
             new Patch(SWITCHOVER, "&& end - from <= gap", ""),
-            new Patch(SWITCHOVER, "&& old.role().epoch() < own.role().epoch()", ""),
+            new Patch(SWITCHOVER, "&& old.role().epoch() < roleOf(own).epoch()", ""),
             new Patch(Lineage.class.getName(), "+ standby.epoch()", ""));
 
     @Test

@@ -1,5 +1,6 @@
 package io.millrace.copy.standby;
 
+import static io.millrace.copy.standby.StandbyMessages.roleOf;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -15,17 +16,26 @@ import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueMessage;
 import io.millrace.client.scheduler.HalfMessageProducer;
 import io.millrace.copy.checkpoint.CheckpointClient;
+import io.millrace.copy.log.LogBounds;
 import io.millrace.copy.schema.RegistrySnapshot;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.security.Acl;
-import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.AlterUserRequest;
+import io.millrace.protocol.v1.BackupServiceGrpc;
+import io.millrace.protocol.v1.GetIdentityRequest;
+import io.millrace.protocol.v1.ListRevokedCertificatesRequest;
+import io.millrace.protocol.v1.ListUsersRequest;
+import io.millrace.protocol.v1.RevokeCertificateRequest;
+import io.millrace.protocol.v1.RevokedCertificate;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.StateItem;
+import io.millrace.protocol.v1.UnrevokeCertificateRequest;
 import io.millrace.schema.WireFormat;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
@@ -105,7 +115,9 @@ class StandbyStateTest {
                         new Quota(OptionalLong.of(5_000), OptionalLong.empty(), OptionalInt.of(9))
                                 .withStorageBytes(OptionalLong.of(1L << 30)));
         a.admin().alterTopic(TopicChange.ofOwner("in", ALICE), Duration.ZERO);
-        a.security().revokeCertificate(CertificateId.parse("1234", "CN=other"), false);
+        var revocation = RevokeCertificateRequest.newBuilder();
+        revocation.getCertificateBuilder().setSerialNumber("1234").setIssuer("CN=other");
+        a.call(SecurityServiceGrpc.getRevokeCertificateMethod(), revocation.build());
     }
 
     private void idleRoundWritesNothing(SteppedCopier copier) throws IOException {
@@ -162,16 +174,25 @@ class StandbyStateTest {
         commit(b, "local", "in", 1);
         a.routes().delete("new");
         a.queueAdmin().deleteGroup("jobs");
-        a.security().alterUser("alice", "second password", false);
+        var change = AlterUserRequest.newBuilder()
+                .setName("alice")
+                .setPassword("second password")
+                .setSuperUser(false);
+        a.call(SecurityServiceGrpc.getAlterUserMethod(), change.build());
         a.security().deleteAcls(a.security().listAcls());
         a.security().alterQuota(ALICE, new Quota(OptionalLong.of(0), OptionalLong.empty(), OptionalInt.empty()));
-        a.security().listRevokedCertificates().forEach(a.security()::unrevokeCertificate);
+        for (RevokedCertificate revoked : revocationsOf(a)) {
+            var request = UnrevokeCertificateRequest.newBuilder().setCertificate(revoked);
+            a.call(SecurityServiceGrpc.getUnrevokeCertificateMethod(), request.build());
+        }
         copier.completeCheckpoint();
 
         b.admin().deleteGroup("local"); // It fails if the copier has deleted the group.
         assertThat(stateOf(b)).isEqualTo(stateOf(a));
         try (var alice = second.client(new Credentials.Password("alice", "second password"))) {
-            assertThat(alice.security().identity().principal()).isEqualTo(ALICE);
+            assertThat(alice.call(SecurityServiceGrpc.getGetIdentityMethod(), GetIdentityRequest.getDefaultInstance())
+                            .getPrincipal())
+                    .isEqualTo(ALICE.toString());
         }
     }
 
@@ -179,7 +200,7 @@ class StandbyStateTest {
         commit(a, "readers", "in", 5);
         try (var standby = connected(second)) {
             new Switchover(standby, "failover")
-                    .becomePrimary(b.standby().describe().role(), 1_000, Switchover.Cut.KEEP_ALL);
+                    .becomePrimary(roleOf(new StandbyClient(b).describe()), 1_000, Switchover.Cut.KEEP_ALL);
         }
         assertThatThrownBy(copier::completeCheckpoint)
                 .isInstanceOfSatisfying(
@@ -206,7 +227,7 @@ class StandbyStateTest {
             Switchover command = new Switchover(old, "failback");
             command.failBack(primary, plan -> {}, false);
             try (var copier = new SteppedCopier(b, version -> connect(first, version))) {
-                command.promote(a.standby().describe().role(), primary, () -> {
+                command.promote(roleOf(new StandbyClient(a).describe()), primary, () -> {
                     copier.completeCheckpoint();
                     assertThat(stateOf(a)).isEqualTo(stateOf(b));
                 });
@@ -215,7 +236,7 @@ class StandbyStateTest {
         a.scheduler().schedule(record("in"), Duration.ZERO).join();
         Await.until(
                 "the delayed message is routed",
-                () -> a.backups().bounds(new TopicPartition("out", 0)).highWatermark() == 1_001);
+                () -> LogBounds.read(a, new TopicPartition("out", 0)).highWatermark() == 1_001);
     }
 
     private static List<Object> stateOf(MillraceClient client) {
@@ -227,21 +248,25 @@ class StandbyStateTest {
         state.add(RegistrySnapshot.read(client.schemas()));
         var security = client.security();
         state.add(List.of(
-                security.listUsers(),
+                client.call(SecurityServiceGrpc.getListUsersMethod(), ListUsersRequest.getDefaultInstance()),
                 security.listAcls(),
                 security.listAllQuotas(),
-                security.listRevokedCertificates()));
+                revocationsOf(client)));
         return state;
+    }
+
+    private static List<RevokedCertificate> revocationsOf(MillraceClient client) {
+        var request = ListRevokedCertificatesRequest.getDefaultInstance();
+        return client.call(SecurityServiceGrpc.getListRevokedCertificatesMethod(), request)
+                .getCertificatesList();
     }
 
     /** Returns the versions of the standby's items, which change with every write. */
     private List<StateItem> versions() throws IOException {
         List<StateItem> listings = new ArrayList<>();
         for (int kind = StateItem.Kind.GROUP_VALUE; kind <= StateItem.Kind.SCHEMAS_VALUE; kind++) {
-            var request =
-                    Bytes.wrap(StateItem.newBuilder().setKindValue(kind).build().toByteArray());
-            listings.add(StateItem.parseFrom(
-                    b.backups().copyState(request, false).join().asByteBuffer()));
+            var request = StateItem.newBuilder().setKindValue(kind).build();
+            listings.add(b.call(BackupServiceGrpc.getReadStateMethod(), request));
         }
         return listings;
     }

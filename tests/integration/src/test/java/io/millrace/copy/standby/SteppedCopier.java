@@ -1,5 +1,6 @@
 package io.millrace.copy.standby;
 
+import static io.millrace.copy.standby.StandbyMessages.roleOf;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
@@ -8,6 +9,7 @@ import io.millrace.copy.Tasks;
 import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.copy.checkpoint.Checkpoints;
 import io.millrace.copy.log.CopierStore;
+import io.millrace.copy.log.LogBounds;
 import io.millrace.copy.mirror.SourceOptions;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.Checkpoint;
@@ -33,9 +35,9 @@ final class SteppedCopier implements AutoCloseable {
         ClusterRole role = new Switchover(here, "test")
                 .checkStart(
                         here.describe(),
-                        new ClusterRole.Peer(primary.describe().clusterId(), primary.address()),
-                        primary.describe().role());
-        lease = new CopierLease(standby.standby(), role, new CopyProgress(true), CopyListener.NONE);
+                        new ClusterRole.Peer(primary.describe().getClusterId(), primary.address()),
+                        roleOf(primary.describe()));
+        lease = new CopierLease(new StandbyClient(standby), role, new CopyProgress(true), CopyListener.NONE);
         target = connect.apply(role.version());
         CopierStore store = CopierStore.open(target, 1);
         Pattern all = Pattern.compile(".*");
@@ -77,7 +79,7 @@ final class SteppedCopier implements AutoCloseable {
             Await.until(
                     partition.name() + " is copied",
                     () -> session.take().isEmpty()
-                            && standby.backups().bounds(partition.name()).highWatermark()
+                            && LogBounds.read(standby, partition.name()).highWatermark()
                                     >= partition.log().getLastStable());
         }
     }
