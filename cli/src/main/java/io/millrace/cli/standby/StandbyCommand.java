@@ -4,7 +4,7 @@ import io.millrace.cli.mirror.MirrorOptions;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
-import io.millrace.copy.mirror.SourceOptions;
+import io.millrace.copy.SourceOptions;
 import io.millrace.copy.standby.ClusterPair;
 import io.millrace.copy.standby.StandbyClient;
 import io.millrace.protocol.v1.DescribeStandbyResponse;
