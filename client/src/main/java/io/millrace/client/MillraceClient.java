@@ -452,23 +452,22 @@ public final class MillraceClient implements AutoCloseable {
     }
 
     /**
-     * Starts a call of a unary RPC on one broker, without retries. It does not block, so that a caller can reach all
-     * brokers at once.
+     * Calls a unary RPC on one particular broker, once, and waits for its response. Use it for the RPCs that describe
+     * the receiving broker, such as {@code GetHealth} and {@code DescribeBrokerConfig}.
      *
-     * @param address the address of the broker
-     * @param method a method of a generated class such as {@code StandbyServiceGrpc}
+     * @param broker the broker's address, from {@link Admin#describeCluster}
+     * @param method a method of a generated class such as {@code ClusterServiceGrpc}
      * @param request the request message
      * @param timeout how long to wait for the response
      * @param <Q> the type of the request
      * @param <R> the type of the response
-     * @return a future of the response, which fails with a {@link MillraceException}. It completes on one of the
-     *     client's threads, so dependent stages should not block
+     * @return the response message
+     * @throws MillraceException if the call fails, for example with CONNECTION_FAILED or NO_RESPONSE
      * @throws IllegalArgumentException if the method is a stream
      */
-    public <Q, R> CompletableFuture<R> callAsync(
-            HostPort address, MethodDescriptor<Q, R> method, Q request, Duration timeout) {
+    public <Q, R> R call(HostPort broker, MethodDescriptor<Q, R> method, Q request, Duration timeout) {
         requireUnary(method);
-        return caller.callOnce(address, method, request, timeout);
+        return Futures.await(caller.callOnce(broker, method, request, timeout));
     }
 
     private static void requireUnary(MethodDescriptor<?, ?> method) {

@@ -1,5 +1,6 @@
 package io.millrace.copy.standby;
 
+import io.millrace.client.common.MillraceException;
 import com.google.common.collect.Lists;
 import io.grpc.MethodDescriptor;
 import io.millrace.client.MillraceClient;
@@ -105,12 +106,12 @@ public final class StandbyClient {
 
     /** Calls the live brokers in parallel, and ignores those that fail. */
     private <Q> void callEach(List<Broker> brokers, MethodDescriptor<Q, ?> method, Q request) {
-        brokers.stream()
-                .filter(Broker::getAlive)
-                .map(broker -> new HostPort(broker.getHost(), broker.getPort()))
-                .map(address -> client.callAsync(address, method, request, BROKER_TIMEOUT)
-                        .handle((response, failure) -> true))
-                .toList()
-                .forEach(Tasks::await);
+        Tasks.inParallel(brokers.stream().filter(Broker::getAlive).toList(), broker -> {
+            try {
+                client.call(new HostPort(broker.getHost(), broker.getPort()), method, request, BROKER_TIMEOUT);
+            } catch (MillraceException ignored) {
+                // That broker gets the role with its metadata, and the progress with the next report.
+            }
+        });
     }
 }
