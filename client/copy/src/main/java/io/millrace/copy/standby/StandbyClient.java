@@ -1,11 +1,11 @@
 package io.millrace.copy.standby;
 
-import io.millrace.client.common.MillraceException;
 import com.google.common.collect.Lists;
 import io.grpc.MethodDescriptor;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.CallOptions;
 import io.millrace.client.common.HostPort;
+import io.millrace.client.common.MillraceException;
 import io.millrace.copy.Tasks;
 import io.millrace.copy.log.LogBounds;
 import io.millrace.protocol.TopicPartition;
