@@ -1,5 +1,6 @@
 package io.millrace.docs;
 
+import io.millrace.client.common.CallOptions;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
@@ -43,6 +44,7 @@ class ClientSettingsReferenceTest {
     private static final String REQUIRED = "required";
     private static final List<Record> DEFAULTS = List.of(
             RetryPolicy.DEFAULT,
+            CallOptions.DEFAULT,
             TlsSettings.systemTrust(),
             ProducerSettings.DEFAULT,
             TransactionSettings.DEFAULT,
