@@ -26,7 +26,8 @@ public record CallOptions(boolean retriesLikeRead, Duration extraTime) {
      */
     public CallOptions {
         if (extraTime.isNegative()) {
-            throw new IllegalArgumentException("extraTime is " + extraTime.toMillis() + " ms, but must not be negative");
+            throw new IllegalArgumentException(
+                    "extraTime is " + extraTime.toMillis() + " ms, but must not be negative");
         }
     }
 

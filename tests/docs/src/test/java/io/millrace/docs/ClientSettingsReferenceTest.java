@@ -1,9 +1,9 @@
 package io.millrace.docs;
 
-import io.millrace.client.common.CallOptions;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
+import io.millrace.client.common.CallOptions;
 import io.millrace.client.common.RetryPolicy;
 import io.millrace.client.common.TlsSettings;
 import io.millrace.client.consumer.ConsumerSettings;

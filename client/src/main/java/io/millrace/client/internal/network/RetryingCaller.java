@@ -194,9 +194,9 @@ public final class RetryingCaller implements AutoCloseable {
         boolean idempotent = isLikeRead || method.isIdempotent();
         return call(new Request<>(method, message, Route.AnyBroker.ANY, idempotent, attemptTimeout, timeout))
                 .thenApply(reply -> {
-updateTopic(message, reply.message());
-return reply.message();
-});
+                    updateTopic(message, reply.message());
+                    return reply.message();
+                });
     }
 
     /** Applies this client's own change to the cache, so that its next request does not use outdated metadata. */
