@@ -9,7 +9,7 @@ import io.millrace.raft.log.cache.CacheBudget;
 import io.millrace.raft.log.cache.OpenLogs;
 import io.millrace.raft.log.cache.ReadAheadCache;
 import io.millrace.raft.log.cache.ReplicaLog;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.membership.MembershipChange;
 import io.millrace.raft.message.HardState;
@@ -61,7 +61,7 @@ final class RunningReplica implements MemberHarness.Simulator {
     private final MemberHarness raft;
     private final SimulatedPartition partition;
     private final Optional<SimulatedCleaner> cleaner;
-    /** The log that the member has reported to its owner, from index 1. Includes entries that a snapshot replaced. */
+    /** The log that the member has reported to its parent, from index 1. Includes entries that a snapshot replaced. */
     private final ArrayList<Entry> view;
 
     private final ArrayDeque<Message> unread = new ArrayDeque<>();
@@ -118,8 +118,10 @@ final class RunningReplica implements MemberHarness.Simulator {
         int cacheBytesMax = world.scenario.cacheBytesMax();
         Peers peers = new Peers();
         return new TestRaftContext(
-                owner().map(MemberOwner::disk).orElseGet(TestDisk::new), // The member only asks for the free space.
-                new OpenLogs(Optional.empty(), Optional.empty(), member -> LogOwner.NONE, new ReadAheadCache(2)),
+                supervisor()
+                        .map(MemberSupervisor::disk)
+                        .orElseGet(TestDisk::new), // The member only asks for the free space.
+                new OpenLogs(Optional.empty(), Optional.empty(), member -> LogIdentity.NONE, new ReadAheadCache(2)),
                 world.scenario.settings(),
                 world.scenario.log(),
                 new CacheBudget(new CacheBudget.Limits(cacheBytesMax, cacheBytesMax)),
@@ -164,7 +166,7 @@ final class RunningReplica implements MemberHarness.Simulator {
     void pause(long micros, boolean freezeClock) {
         paused = true;
         raft.pause();
-        world.lane(id(), Trace.Lane.PAUSED);
+        world.setStatus(id(), Trace.Status.PAUSED);
         world.trace.fault(id(), "pauses for " + micros + " µs" + (freezeClock ? ", including its clock" : ""));
         member.clock.setFrozen(freezeClock);
         world.timeline.after(micros, this::resume);
@@ -173,7 +175,7 @@ final class RunningReplica implements MemberHarness.Simulator {
     void resume() {
         if (!stopped && paused) {
             paused = false;
-            world.lane(id(), Trace.Lane.UP);
+            world.setStatus(id(), Trace.Status.UP);
             world.trace.fault(id(), "resumes");
             member.clock.setFrozen(false);
             raft.resume();
@@ -431,8 +433,8 @@ final class RunningReplica implements MemberHarness.Simulator {
         return member.id;
     }
 
-    Optional<MemberOwner> owner() {
-        return Optional.ofNullable(member.owner);
+    Optional<MemberSupervisor> supervisor() {
+        return Optional.ofNullable(member.supervisor);
     }
 
     boolean isRunning() {

@@ -5,7 +5,7 @@ import io.millrace.raft.log.cache.CacheBudget;
 import io.millrace.raft.log.cache.OpenLogs;
 import io.millrace.raft.log.cache.ReadAheadCache;
 import io.millrace.raft.log.redo.SimulatedRedoLog;
-import io.millrace.raft.log.segment.LogOwner;
+import io.millrace.raft.log.segment.LogIdentity;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.table.DirectoryAge;
 import io.millrace.raft.log.table.LowerBound;
@@ -184,12 +184,12 @@ public final class DirectoryBroker {
         return Optional.ofNullable(process).map(up -> up.members.get(group));
     }
 
-    /** @param owner as for {@link StartingMember} */
-    public StartingMember startMember(RaftGroup group, Consumer<RaftEvent> owner) {
+    /** @param parent as for {@link StartingMember} */
+    public StartingMember startMember(RaftGroup group, Consumer<RaftEvent> parent) {
         Run up = running();
         Invariant.check(member(group.id().group()).isEmpty(), "%s is running", group.id());
         StartingMember member =
-                new StartingMember(cluster.timeline, group, up.context, up.journalOf(group.id()), random, owner);
+                new StartingMember(cluster.timeline, group, up.context, up.journalOf(group.id()), random, parent);
         up.members.put(group.id().group(), member);
         return member;
     }
@@ -241,7 +241,7 @@ public final class DirectoryBroker {
                     new OpenLogs(
                             Optional.of(redo.log),
                             Optional.of(table),
-                            member -> LogOwner.of("simulated", member),
+                            member -> LogIdentity.of("simulated", member),
                             new ReadAheadCache(2)),
                     RaftSettings.DEFAULT,
                     logSettings,
