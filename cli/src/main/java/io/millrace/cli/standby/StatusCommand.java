@@ -71,8 +71,7 @@ public final class StatusCommand extends ClientCommand {
                         "Transactions:",
                         report.getAtomic()
                                 ? "whole or absent after a failover"
-                                : "a failover can split them, because the primary is a Kafka or the copier is"
-                                        + " of release 2.1.0");
+                                : "a failover can split them, because the primary is a Kafka");
         var worst = report.getPartitionsList().stream()
                 .filter(it -> it.getSourceEnd() > it.getCopiedEnd())
                 .limit(PARTITIONS_SHOWN)
