@@ -8,9 +8,8 @@ import io.grpc.stub.MetadataUtils;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.RouteAdmin;
 import io.millrace.client.admin.SecurityAdmin;
-import io.millrace.client.admin.recovery.BackupAdmin;
-import io.millrace.client.admin.recovery.StandbyAdmin;
 import io.millrace.client.admin.schema.SchemaAdmin;
+import io.millrace.client.common.CallOptions;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
@@ -24,11 +23,9 @@ import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.consumer.TypedConsumer;
 import io.millrace.client.internal.admin.DefaultAdmin;
-import io.millrace.client.internal.admin.DefaultBackupAdmin;
 import io.millrace.client.internal.admin.DefaultRouteAdmin;
 import io.millrace.client.internal.admin.DefaultSchemaAdmin;
 import io.millrace.client.internal.admin.DefaultSecurityAdmin;
-import io.millrace.client.internal.admin.DefaultStandbyAdmin;
 import io.millrace.client.internal.consumer.DefaultConsumer;
 import io.millrace.client.internal.consumer.DefaultPartitionImporter;
 import io.millrace.client.internal.consumer.DefaultPartitionReader;
@@ -433,8 +430,24 @@ public final class MillraceClient implements AutoCloseable {
      * @throws IllegalArgumentException if the method is a stream
      */
     public <Q, R> R call(MethodDescriptor<Q, R> method, Q request) {
+        return call(method, request, CallOptions.DEFAULT);
+    }
+
+    /**
+     * Like {@link #call(MethodDescriptor, Object)}, with other retries or longer timeouts.
+     *
+     * @param method a method of a generated class such as {@code BackupServiceGrpc}
+     * @param request the request message
+     * @param options the retries and timeouts
+     * @param <Q> the type of the request
+     * @param <R> the type of the response
+     * @return the response message
+     * @throws MillraceException if the call fails; OUTCOME_UNKNOWN means that a change may have been applied
+     * @throws IllegalArgumentException if the method is a stream
+     */
+    public <Q, R> R call(MethodDescriptor<Q, R> method, Q request, CallOptions options) {
         requireUnary(method);
-        return Futures.await(caller.send(method, request));
+        return Futures.await(caller.send(method, request, options));
     }
 
     /**
@@ -497,27 +510,6 @@ public final class MillraceClient implements AutoCloseable {
      */
     public SchemaAdmin schemas() {
         return new DefaultSchemaAdmin(caller);
-    }
-
-    /**
-     * Returns the operations that export and import a cluster's state.
-     *
-     * @return a view that uses this client's connections
-     */
-    public BackupAdmin backups() {
-        return new DefaultBackupAdmin(
-                caller, security(), settings, (partition, offset, options) -> new DefaultPartitionReader(
-                                partition, settings, caller)
-                        .fetchUnthrottled(offset, options));
-    }
-
-    /**
-     * Returns the operations on the cluster's role as a primary or a standby.
-     *
-     * @return a view that uses this client's connections
-     */
-    public StandbyAdmin standby() {
-        return new DefaultStandbyAdmin(caller);
     }
 
     /**

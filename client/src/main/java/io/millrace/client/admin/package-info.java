@@ -3,8 +3,8 @@
  * results, which are records with public constructors. Operators' calls have no types here: {@code MillraceClient.call}
  * takes and returns their protobuf messages.
  *
- * <p>Users, ACLs and routes are managed here too. Schemas are in the subpackage {@code schema}, and backups and standby
- * clusters in {@code recovery}.
+ * <p>Users, ACLs and routes are managed here too. Schemas are in the subpackage {@code schema}. For backups and
+ * standby clusters, use {@code MillraceClient.call}.
  */
 @NullMarked
 package io.millrace.client.admin;

@@ -3,6 +3,7 @@ package io.millrace.docs;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
+import io.millrace.client.common.CallOptions;
 import io.millrace.client.common.RetryPolicy;
 import io.millrace.client.common.TlsSettings;
 import io.millrace.client.consumer.ConsumerSettings;
@@ -43,6 +44,7 @@ class ClientSettingsReferenceTest {
     private static final String REQUIRED = "required";
     private static final List<Record> DEFAULTS = List.of(
             RetryPolicy.DEFAULT,
+            CallOptions.DEFAULT,
             TlsSettings.systemTrust(),
             ProducerSettings.DEFAULT,
             TransactionSettings.DEFAULT,

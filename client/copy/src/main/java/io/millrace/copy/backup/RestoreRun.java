@@ -27,6 +27,8 @@ import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
 import io.millrace.protocol.v1.ListBrokersRequest;
+import io.millrace.protocol.v1.ListUsersRequest;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.StateEntry;
 import java.io.IOException;
 import java.time.Duration;
@@ -117,7 +119,7 @@ public final class RestoreRun {
     public void check(List<SavedTopic> topics, StoredFile state) throws IOException {
         // Read the current metadata. The operator may just have deleted a topic in order to restore it again, and a
         // lagging broker would still list it.
-        client.backups().currentTopics().forEach(topic -> existingTopics.put(topic.name(), topic));
+        client.admin().currentTopics().forEach(topic -> existingTopics.put(topic.name(), topic));
         boolean resumes = existingTopics.containsKey(journal.topic());
         if (resumes) {
             journal.load();
@@ -163,7 +165,7 @@ public final class RestoreRun {
 
     private boolean hasSecurity() {
         try {
-            client.security().listUsers();
+            client.call(SecurityServiceGrpc.getListUsersMethod(), ListUsersRequest.getDefaultInstance());
             return true;
         } catch (MillraceException e) {
             if (e.errorCode() != ErrorCode.SECURITY_DISABLED) {
@@ -562,7 +564,7 @@ public final class RestoreRun {
     }
 
     private void importEntry(StateEntry entry) {
-        if (!client.backups().importState(Bytes.wrap(entry.toByteArray()))) {
+        if (!new CheckpointClient(client).add(entry)) {
             warn("kept the existing " + (entry.hasShareGroup() ? "settings or positions of " : "") + subject(entry));
         }
     }

@@ -1,6 +1,7 @@
 package io.millrace.client.internal.network;
 
 import io.grpc.MethodDescriptor;
+import io.millrace.client.common.CallOptions;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
@@ -181,13 +182,21 @@ public final class RetryingCaller implements AutoCloseable {
      * after an unknown outcome. The metadata cache reflects a change to a topic before the future completes.
      */
     public <ReqT, RespT> CompletableFuture<RespT> send(MethodDescriptor<ReqT, RespT> method, ReqT message) {
-        if (method.isSafe()) {
-            return read(method, message);
-        }
-        return change(method, message, method.isIdempotent()).thenApply(response -> {
-            updateTopic(message, response);
-            return response;
-        });
+        return send(method, message, CallOptions.DEFAULT);
+    }
+
+    /** Like {@link #send(MethodDescriptor, Object)}, with other retries or longer timeouts. */
+    public <ReqT, RespT> CompletableFuture<RespT> send(
+            MethodDescriptor<ReqT, RespT> method, ReqT message, CallOptions options) {
+        boolean isLikeRead = method.isSafe() || options.retriesLikeRead();
+        Duration timeout = settings.timeout().plus(options.extraTime());
+        Duration attemptTimeout = isLikeRead ? settings.attemptTimeout().plus(options.extraTime()) : timeout;
+        boolean idempotent = isLikeRead || method.isIdempotent();
+        return call(new Request<>(method, message, Route.AnyBroker.ANY, idempotent, attemptTimeout, timeout))
+                .thenApply(reply -> {
+                    updateTopic(message, reply.message());
+                    return reply.message();
+                });
     }
 
     /** Applies this client's own change to the cache, so that its next request does not use outdated metadata. */
