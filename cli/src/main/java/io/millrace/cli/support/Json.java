@@ -11,6 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A writer for single-line JSON documents. It uses only Jackson's streaming API, because data binding would double the
@@ -43,11 +44,15 @@ public final class Json {
 
     /** Returns a message as one line, with the same fields as in the HTTP API. */
     public static String line(Message message) {
-        return line(out -> write(out, JsonForm.of(message)));
+        return line(out -> write(out, message));
     }
 
-    private static void write(JsonGenerator out, Object value) throws IOException {
-        if (value instanceof Map<?, ?> fields) {
+    static void write(JsonGenerator out, @Nullable Object value) throws IOException {
+        if (value instanceof Message message) {
+            write(out, JsonForm.of(message));
+        } else if (value instanceof JsonObject object) {
+            write(out, object.fields());
+        } else if (value instanceof Map<?, ?> fields) {
             out.writeStartObject();
             for (Map.Entry<?, ?> field : fields.entrySet()) {
                 out.writeFieldName(field.getKey().toString());
