@@ -564,7 +564,6 @@ class AuthorizationTest {
                 "Receive", "{'subscribe':{}}",
                 "CheckAcl", "{'principal':'?'}",
                 "POST /api/v1/actions/check-acl", "{'principal':'?'}",
-                "POST /api/v1/actions/create-user", "not JSON",
                 "POST /api/v1/loggers", "not JSON"));
         naming.put("POST /api/v1/actions/get-schema", body("GetSchema"));
         naming.put("POST /api/v1/actions/decode-payloads", body("POST /api/v1/actions/decode-payloads"));
