@@ -5,7 +5,7 @@ import io.millrace.coordinator.runtime.CoordinatorObserver;
 import io.millrace.coordinator.runtime.CoordinatorSettings.Unreadable;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.StalledRecord;
-import io.millrace.node.error.ApiException;
+import io.millrace.errors.ApiException;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.requests.health.Finding;
 import io.millrace.requests.health.Problem;

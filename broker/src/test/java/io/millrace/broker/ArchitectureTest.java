@@ -23,7 +23,7 @@ import io.millrace.node.storage.DiskMonitor;
         packages = {
             "io.millrace.objectstore",
             "io.millrace.tiering",
-            "io.millrace.node.error",
+            "io.millrace.errors",
             "io.millrace.node",
             "io.millrace.coordinator",
             "io.millrace.requests",
@@ -62,7 +62,7 @@ class ArchitectureTest {
             .that()
             .resideOutsideOfPackages(
                     "io.millrace.requests..",
-                    "io.millrace.node.error",
+                    "io.millrace.errors",
                     "io.millrace.coordinator..",
                     "io.millrace.broker.listener..")
             .should()
@@ -76,7 +76,7 @@ class ArchitectureTest {
                     "io.millrace.requests..",
                     "io.millrace.broker.listener..",
                     "io.millrace.coordinator..",
-                    "io.millrace.node.error")
+                    "io.millrace.errors")
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage("com.google.protobuf..");
@@ -120,7 +120,7 @@ class ArchitectureTest {
             .that()
             .haveNameNotMatching(".*BoringSslContexts.*") // It uses Netty only as a TLS library.
             .and()
-            .resideInAnyPackage("io.millrace.requests..", "io.millrace.node.error..", "io.millrace.node.security..")
+            .resideInAnyPackage("io.millrace.requests..", "io.millrace.errors..", "io.millrace.node.security..")
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage(

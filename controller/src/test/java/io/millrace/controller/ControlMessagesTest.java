@@ -31,7 +31,7 @@ import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.controller.quorum.MetadataCodec;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.ProposalOutcome;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.MetadataResult;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.RequestError;
 import java.util.function.Consumer;
 
 /** Assertions on the error in a reply of the controller, or in the result of a metadata command. */

@@ -17,7 +17,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.ReplicaWeights;
-import io.millrace.node.error.TopicError;
+import io.millrace.errors.TopicError;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;

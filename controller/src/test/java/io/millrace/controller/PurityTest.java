@@ -37,7 +37,7 @@ class PurityTest {
                     .or(resideInAnyPackage(
                             "io.millrace.controller.metadata..",
                             "io.millrace.controller.setting..",
-                            "io.millrace.node.error",
+                            "io.millrace.errors",
                             "io.millrace.protocol",
                             "io.millrace.protocol.record", // compression types
                             "io.millrace.protocol.security",

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.quorum.ProposalOutcome;
-import io.millrace.node.error.ClusterError;
-import io.millrace.node.error.TopicError;
+import io.millrace.errors.ClusterError;
+import io.millrace.errors.TopicError;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;

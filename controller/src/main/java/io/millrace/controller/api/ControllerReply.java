@@ -7,7 +7,7 @@ import io.millrace.controller.balance.LeaderMove;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.PlannedReassignment;
 import io.millrace.controller.placement.ReplicaBalancer;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import java.time.Instant;
 import java.util.List;
 import java.util.NavigableMap;

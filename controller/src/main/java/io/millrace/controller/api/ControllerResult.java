@@ -1,7 +1,7 @@
 package io.millrace.controller.api;
 
 import io.millrace.controller.metadata.MetadataCommand;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import java.util.Optional;
 
 /** The controller's decision about a request: either a metadata command to commit, or an immediate response. */

@@ -1,7 +1,7 @@
 package io.millrace.controller.api;
 
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.SecurityError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.SecurityError;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;

@@ -1,8 +1,8 @@
 package io.millrace.controller.metadata;
 
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.RequestError;
-import io.millrace.node.error.TopicError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.RequestError;
+import io.millrace.errors.TopicError;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;

@@ -1,6 +1,6 @@
 package io.millrace.controller.metadata;
 
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 
 /** The result of applying a {@link MetadataCommand}. */
 public sealed interface MetadataResult {

@@ -1,8 +1,8 @@
 package io.millrace.controller.metadata;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Principal;

@@ -1,8 +1,8 @@
 package io.millrace.controller.metadata;
 
 import io.millrace.controller.metadata.SecurityChange.Requester;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.SecurityError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.SecurityError;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Principal;

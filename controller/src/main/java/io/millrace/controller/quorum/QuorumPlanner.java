@@ -9,7 +9,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.placement.RackSpread;
-import io.millrace.node.error.ClusterError;
+import io.millrace.errors.ClusterError;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;

@@ -15,7 +15,7 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.PlannedReassignment;
 import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.controller.placement.ReplicaWeights;
-import io.millrace.node.error.ClusterError;
+import io.millrace.errors.ClusterError;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

@@ -10,7 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.millrace.controller.Failures;
 import io.millrace.controller.Samples;
 import io.millrace.controller.SecuritySamples;
-import io.millrace.node.error.TopicError;
+import io.millrace.errors.TopicError;
 import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.standby.ClusterRole;
 import java.util.Collections;

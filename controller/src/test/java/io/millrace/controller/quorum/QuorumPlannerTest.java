@@ -13,7 +13,7 @@ import io.millrace.controller.api.ControllerResult.Submit;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
-import io.millrace.node.error.ClusterError;
+import io.millrace.errors.ClusterError;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 

@@ -14,7 +14,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.placement.PlannedReassignment;
 import io.millrace.controller.placement.ReplicaWeights;
-import io.millrace.node.error.ClusterError;
+import io.millrace.errors.ClusterError;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

@@ -2,7 +2,7 @@ package io.millrace.coordinator.filter;
 
 import io.millrace.coordinator.filter.FilterProgram.Purpose;
 import io.millrace.coordinator.schema.SchemaLookup;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import java.lang.ref.SoftReference;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -50,7 +50,7 @@ public final class RecordFilter {
     /**
      * Compiles the filter of a request, or returns it from a cache of recently used ones.
      *
-     * @throws io.millrace.node.error.ApiException with {@code InvalidRequest} for the field {@code filter}, which
+     * @throws io.millrace.errors.ApiException with {@code InvalidRequest} for the field {@code filter}, which
      *     gives the line and column of the problem
      */
     public static RecordFilter compile(String expression) {

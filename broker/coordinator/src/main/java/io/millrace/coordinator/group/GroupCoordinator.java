@@ -14,7 +14,7 @@ import io.millrace.coordinator.runtime.CoordinatorKind;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.RecordCodec;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import io.millrace.node.security.Authorizer;
 import java.util.function.LongSupplier;
 

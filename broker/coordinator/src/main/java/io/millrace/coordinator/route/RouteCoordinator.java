@@ -15,7 +15,7 @@ import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.RecordCodec;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;

@@ -2,7 +2,7 @@ package io.millrace.coordinator.runtime;
 
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 

@@ -2,7 +2,7 @@ package io.millrace.coordinator.runtime;
 
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.common.memory.MemoryPool;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
@@ -34,7 +34,7 @@ public final class Listing {
     /**
      * Counts an item.
      *
-     * @throws io.millrace.node.error.ApiException OVERLOADED if it does not fit into the tenant's share
+     * @throws io.millrace.errors.ApiException OVERLOADED if it does not fit into the tenant's share
      */
     public synchronized void add(String name) {
         if (hasEnded || !kind.tryAdd(tenant.name(), bytesOf(name))) {

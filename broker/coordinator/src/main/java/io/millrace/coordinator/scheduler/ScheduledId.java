@@ -1,6 +1,6 @@
 package io.millrace.coordinator.scheduler;
 
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -8,7 +8,7 @@ import java.util.regex.Pattern;
 public record ScheduledId(String topic, long number) {
     private static final Pattern FORMAT = Pattern.compile("([\\w.-]{1,249}):(\\d{1,18})");
 
-    /** @throws io.millrace.node.error.ApiException INVALID_REQUEST if the text is not an id */
+    /** @throws io.millrace.errors.ApiException INVALID_REQUEST if the text is not an id */
     public static ScheduledId parse(String field, String text) {
         Matcher parts = FORMAT.matcher(text);
         if (!parts.matches()) {

@@ -18,7 +18,7 @@ import io.millrace.coordinator.scheduler.state.SchedulerClock;
 import io.millrace.coordinator.scheduler.state.SchedulerEffect;
 import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
 import io.millrace.coordinator.scheduler.state.SchedulerTable;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;

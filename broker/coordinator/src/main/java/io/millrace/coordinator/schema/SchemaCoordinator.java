@@ -10,7 +10,7 @@ import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.RecordCodec;
 import io.millrace.coordinator.schema.state.SchemaStateMachine;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 

@@ -21,7 +21,7 @@ import io.millrace.coordinator.transfer.BackgroundAccess;
 import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.coordinator.transfer.PartitionReader;
 import io.millrace.coordinator.transfer.TopicResolver;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;

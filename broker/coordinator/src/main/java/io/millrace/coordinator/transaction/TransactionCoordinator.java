@@ -16,7 +16,7 @@ import io.millrace.coordinator.transaction.state.Rejections;
 import io.millrace.coordinator.transaction.state.TransactionEffect;
 import io.millrace.coordinator.transaction.state.TransactionStateMachine;
 import io.millrace.coordinator.transaction.state.TransactionTable;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;

@@ -7,9 +7,9 @@ import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.coordinator.runtime.CoordinatorClient;
 import io.millrace.coordinator.transfer.model.WriteId;
 import io.millrace.coordinator.transfer.model.WriteResult;
+import io.millrace.errors.PartitionError;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.PartitionError;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
@@ -87,7 +87,7 @@ public final class InternalProducer {
     /**
      * Returns the current rules of a topic, or empty if it is deleted.
      *
-     * @throws io.millrace.node.error.ApiException if this broker does not know the topic yet
+     * @throws io.millrace.errors.ApiException if this broker does not know the topic yet
      */
     public Optional<TargetRules> rules(long topicId) {
         return topics.find(topicId).map(topic -> rules(topic, TopicSettings.of(topic.effectiveSettings())));

@@ -2,7 +2,7 @@ package io.millrace.coordinator.transfer;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.node.error.ClusterError;
+import io.millrace.errors.ClusterError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.protocol.PartitionKey;
 import java.util.List;

@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.protobuf.Parser;
 import com.google.protobuf.StringValue;
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.standby.ClusterRole;
 import java.io.IOException;

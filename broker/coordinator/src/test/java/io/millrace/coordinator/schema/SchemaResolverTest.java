@@ -2,9 +2,9 @@ package io.millrace.coordinator.schema;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RequestError;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.protocol.v1.SchemaDefinition;
 import io.millrace.schema.SchemaId;

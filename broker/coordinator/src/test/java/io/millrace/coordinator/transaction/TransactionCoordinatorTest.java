@@ -11,7 +11,7 @@ import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.format.TransactionReply.TypeCase;
 import io.millrace.coordinator.transaction.state.TransactionStateMachine;
 import io.millrace.coordinator.transaction.state.TransactionTable;
-import io.millrace.node.error.TransactionError;
+import io.millrace.errors.TransactionError;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;

@@ -11,7 +11,7 @@ import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.transaction.state.Participants;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.coordinator.transaction.state.TransactionMetadata;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import java.util.Optional;
 
 /** Factories for the messages of the transaction coordinator. */

@@ -1,8 +1,8 @@
 package io.millrace.node.capacity;
 
 import io.millrace.common.memory.MemoryPool;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.RequestError;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -143,7 +143,7 @@ public final class Capacity {
     /**
      * Counts an amount that is in use only temporarily, such as by a request.
      *
-     * @throws io.millrace.node.error.ApiException OVERLOADED if the owner may not take it
+     * @throws io.millrace.errors.ApiException OVERLOADED if the owner may not take it
      */
     public void acquire(Owner owner, long amount) {
         if (!tryAdd(owner, amount)) {

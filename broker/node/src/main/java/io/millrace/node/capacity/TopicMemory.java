@@ -7,7 +7,7 @@ import io.millrace.common.memory.MemoryPool;
 import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.TopicName;
 import java.util.HashMap;
 import java.util.Map;
@@ -97,7 +97,7 @@ public final class TopicMemory {
      * Returns the limit that the controller must check when a topic is created or changed.
      *
      * @param partitions the topic's partition count after the request
-     * @throws io.millrace.node.error.ApiException POLICY_VIOLATION if the topic cannot grow to this size
+     * @throws io.millrace.errors.ApiException POLICY_VIOLATION if the topic cannot grow to this size
      */
     public synchronized PartitionAllowance allowance(String topic, int partitions, Owner caller) {
         refresh();

@@ -1,7 +1,7 @@
 package io.millrace.node.capacity;
 
 import io.millrace.common.dispatch.Tenant;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;

@@ -2,7 +2,7 @@ package io.millrace.node.routing;
 
 import akka.actor.typed.ActorRef;
 import io.millrace.common.dispatch.Tenant;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import io.millrace.partition.replica.api.PartitionReply;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
@@ -11,7 +11,7 @@ import java.util.concurrent.Executor;
 
 /**
  * A request in flight. Its response is the {@link PartitionReply.Result} that matches the request. It may instead fail
- * with an {@link io.millrace.node.error.ApiException}.
+ * with an {@link io.millrace.errors.ApiException}.
  */
 public final class PartitionCall {
 

@@ -4,9 +4,9 @@ import akka.actor.typed.ActorRef;
 import io.millrace.common.memory.InFlightKind;
 import io.millrace.common.memory.LargeArrays;
 import io.millrace.common.memory.MemoryPool;
+import io.millrace.errors.RequestError;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.RequestError;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.PartitionKey;
 import java.util.List;
@@ -249,7 +249,7 @@ public final class PartitionGateway {
      * Counts records that cannot be sent yet as pending.
      *
      * @return releases the bytes; calls after the first have no effect
-     * @throws io.millrace.node.error.ApiException OVERLOADED if too many bytes are pending
+     * @throws io.millrace.errors.ApiException OVERLOADED if too many bytes are pending
      */
     public Runnable hold(int bytes) {
         Owner owner = owner();

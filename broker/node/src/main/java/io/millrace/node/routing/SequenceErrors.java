@@ -1,8 +1,8 @@
 package io.millrace.node.routing;
 
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.RecordError;
-import io.millrace.node.error.TransactionError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.RecordError;
+import io.millrace.errors.TransactionError;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.replica.api.PartitionReply;

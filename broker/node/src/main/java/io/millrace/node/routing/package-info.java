@@ -20,7 +20,7 @@
  *
  * <p>This path does not use {@code ask}, which would cost an actor and, from Java, often a thread per request. Each
  * request ends by its deadline in exactly one of three ways: it got a response, it was definitely not applied, or it
- * may have been applied ({@link io.millrace.node.error.RequestError.OutcomeUnknown}). Only requests that were definitely not
+ * may have been applied ({@link io.millrace.errors.RequestError.OutcomeUnknown}). Only requests that were definitely not
  * applied, or that are safe to repeat, are retried.
  *
  * <p>Requests for one partition reach its leader in the order in which the gateway received them. While one of them

@@ -1,6 +1,6 @@
 package io.millrace.node.security;
 
-import io.millrace.node.error.ApiException;
+import io.millrace.errors.ApiException;
 import io.millrace.protocol.security.Principal;
 import java.util.OptionalLong;
 

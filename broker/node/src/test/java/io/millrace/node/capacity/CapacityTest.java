@@ -2,9 +2,9 @@ package io.millrace.node.capacity;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.GroupError;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.GroupError;
+import io.millrace.errors.RequestError;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 

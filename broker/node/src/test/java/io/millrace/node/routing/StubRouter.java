@@ -2,7 +2,7 @@ package io.millrace.node.routing;
 
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.Behaviors;
-import io.millrace.node.error.ApiException;
+import io.millrace.errors.ApiException;
 import io.millrace.partition.replica.api.PartitionReply;
 import java.util.function.Function;
 

@@ -2,8 +2,8 @@ package io.millrace.requests.admin;
 
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.errors.RequestError;
 import io.millrace.node.config.TopicSettingsCache;
-import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;

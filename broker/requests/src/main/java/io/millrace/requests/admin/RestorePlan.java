@@ -1,7 +1,7 @@
 package io.millrace.requests.admin;
 
 import io.millrace.controller.metadata.TopicSettings;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.RestoreTopicRequest;
 import io.millrace.protocol.v1.RestoreTopicResponse;

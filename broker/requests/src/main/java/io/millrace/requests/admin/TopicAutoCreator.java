@@ -1,9 +1,9 @@
 package io.millrace.requests.admin;
 
+import io.millrace.errors.ApiException;
+import io.millrace.errors.TopicError;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.TopicError;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;

@@ -1,6 +1,6 @@
 package io.millrace.requests.consume;
 
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitOffsetsResponse;
 import io.millrace.protocol.v1.FetchOffsetsRequest;

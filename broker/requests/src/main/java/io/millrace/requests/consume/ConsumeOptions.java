@@ -1,8 +1,8 @@
 package io.millrace.requests.consume;
 
 import io.millrace.coordinator.filter.RecordFilter;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.v1.ConsumeSubscription;
 import io.millrace.protocol.v1.Isolation;
 import io.millrace.protocol.v1.MemberSubscription;

@@ -1,9 +1,9 @@
 package io.millrace.requests.consume;
 
 import io.millrace.common.pacing.Backoff;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.GroupError;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.GroupError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitResult;

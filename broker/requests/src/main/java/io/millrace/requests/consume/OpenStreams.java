@@ -20,7 +20,7 @@ public final class OpenStreams {
      * leaves its group, so the listener's charge for the call is not enough.
      *
      * @param stop asks the stream to end; may be called twice, from any thread
-     * @throws io.millrace.node.error.ApiException OVERLOADED at the limit
+     * @throws io.millrace.errors.ApiException OVERLOADED at the limit
      */
     public void add(StateAllowance allowance, CompletableFuture<Void> ended, Runnable stop) {
         allowance.resize(STREAM_BYTES);

@@ -1,9 +1,9 @@
 package io.millrace.requests.consume;
 
 import io.millrace.common.pacing.Backoff;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.PartitionError;
-import io.millrace.node.error.TopicError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.PartitionError;
+import io.millrace.errors.TopicError;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchedPartition;

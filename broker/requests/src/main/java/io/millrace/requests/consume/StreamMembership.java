@@ -1,8 +1,8 @@
 package io.millrace.requests.consume;
 
 import io.millrace.common.pacing.Backoff;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.GroupError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.GroupError;
 import io.millrace.protocol.v1.HeartbeatRequest;
 import io.millrace.protocol.v1.HeartbeatResponse;
 import io.millrace.protocol.v1.LeaveGroupRequest;

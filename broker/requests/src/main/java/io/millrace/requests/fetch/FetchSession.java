@@ -1,9 +1,9 @@
 package io.millrace.requests.fetch;
 
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.errors.ApiError;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.protocol.TopicName;
 import java.lang.ref.WeakReference;

@@ -1,10 +1,10 @@
 package io.millrace.requests.fetch;
 
 import io.millrace.common.dispatch.Tenant;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.PartitionError;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.PartitionError;
+import io.millrace.errors.RequestError;
 import io.millrace.node.routing.PartitionCall;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;

@@ -1,8 +1,8 @@
 package io.millrace.requests.fetch;
 
+import io.millrace.errors.ApiError;
+import io.millrace.errors.ApiException;
 import io.millrace.node.capacity.Capacity;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ApiException;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.node.security.quota.Throttle;
 import io.millrace.partition.metrics.LedPartitions;

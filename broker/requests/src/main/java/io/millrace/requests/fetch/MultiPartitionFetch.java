@@ -1,7 +1,7 @@
 package io.millrace.requests.fetch;
 
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.PartitionError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.PartitionError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.raft.log.LogSlice;

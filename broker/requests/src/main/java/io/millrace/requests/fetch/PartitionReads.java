@@ -1,6 +1,6 @@
 package io.millrace.requests.fetch;
 
-import io.millrace.node.error.ApiException;
+import io.millrace.errors.ApiException;
 import io.millrace.node.routing.PartitionCall;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;

@@ -1,7 +1,7 @@
 package io.millrace.requests.fetch;
 
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.v1.FetchRequest;
 
 /**

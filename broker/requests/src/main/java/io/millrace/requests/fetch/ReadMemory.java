@@ -1,6 +1,6 @@
 package io.millrace.requests.fetch;
 
-import io.millrace.node.error.ApiException;
+import io.millrace.errors.ApiException;
 import io.millrace.partition.replica.api.LoadGate;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.PartitionKey;

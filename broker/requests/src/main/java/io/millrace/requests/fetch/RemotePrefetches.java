@@ -1,8 +1,8 @@
 package io.millrace.requests.fetch;
 
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.PartitionError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.PartitionError;
 import io.millrace.protocol.PartitionKey;
 import java.util.HashMap;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.millrace.requests.fetch;
 
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.node.error.PartitionError;
+import io.millrace.errors.PartitionError;
 import io.millrace.node.routing.Leader;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.node.routing.PartitionTarget;
@@ -46,7 +46,7 @@ public record ReplicaSelector(TopicLookup topics, LeaderHints leaders, BooleanSu
      * look for its successor.
      *
      * @param rack present if the client can read from followers; the empty string if it has no rack
-     * @throws io.millrace.node.error.ApiException NO_LEADER if this broker must not serve the client
+     * @throws io.millrace.errors.ApiException NO_LEADER if this broker must not serve the client
      */
     Selection select(LeaderReadApi.Source source, Optional<String> rack, RequestContext caller) {
         TopicMetadata topic = topics.topic(source.topic());

@@ -1,8 +1,8 @@
 package io.millrace.requests.group;
 
 import io.millrace.coordinator.format.GroupReply;
+import io.millrace.errors.SecurityError;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.SecurityError;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.HeartbeatResponse;

@@ -1,9 +1,9 @@
 package io.millrace.requests.group;
 
 import io.millrace.coordinator.group.state.MemberSettings;
-import io.millrace.node.error.RecordError;
-import io.millrace.node.error.RequestError;
-import io.millrace.node.error.TopicError;
+import io.millrace.errors.RecordError;
+import io.millrace.errors.RequestError;
+import io.millrace.errors.TopicError;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.MemberSubscription;
 import io.millrace.requests.request.RequestContext;

@@ -1,6 +1,6 @@
 package io.millrace.requests.health;
 
-import io.millrace.node.error.ClusterError;
+import io.millrace.errors.ClusterError;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

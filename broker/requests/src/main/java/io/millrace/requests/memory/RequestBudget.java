@@ -2,9 +2,9 @@ package io.millrace.requests.memory;
 
 import io.millrace.common.memory.InFlightKind;
 import io.millrace.common.memory.MemoryPool;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.RequestError;
 import io.millrace.node.capacity.CapacityUsage;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.RequestError;
 
 /**
  * The heap of the complete requests of all listeners, in the in-flight pool. A request is charged from its arrival until
@@ -55,7 +55,7 @@ public final class RequestBudget {
      * Opens a charge of the given size, for a request that cannot wait. A small one, such as a request for the metrics,
      * is served even while large ones wait. The caller must close it.
      *
-     * @throws io.millrace.node.error.ApiException see {@link Charge#refusal}
+     * @throws io.millrace.errors.ApiException see {@link Charge#refusal}
      */
     public Charge acquire(String account, long bytes) {
         Charge charge = open(account, bytes <= SMALL_CALL_BYTES_MAX ? bytes : 0);

@@ -1,6 +1,6 @@
 package io.millrace.requests.memory;
 
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.function.LongSupplier;
@@ -23,7 +23,7 @@ public final class RequestMemoryPool {
     /**
      * Reserves memory for a request.
      *
-     * @throws io.millrace.node.error.ApiException OVERLOADED if the connection would exceed its limit
+     * @throws io.millrace.errors.ApiException OVERLOADED if the connection would exceed its limit
      */
     public void reserve(String connection, long bytes) {
         long limit = connectionBytesMax.getAsLong();

@@ -4,11 +4,11 @@ import io.millrace.common.memory.HeapBudget;
 import io.millrace.common.memory.InFlightKind;
 import io.millrace.common.memory.LargeArrays;
 import io.millrace.common.memory.MemoryPool;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RequestError;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RequestError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.security.Principal;
@@ -450,7 +450,7 @@ public final class ResponseMemoryPool {
         /**
          * Sets the reservation to the actual size of the complete response.
          *
-         * @throws io.millrace.node.error.ApiException OVERLOADED if the response is larger than the reservation and
+         * @throws io.millrace.errors.ApiException OVERLOADED if the response is larger than the reservation and
          *     does not fit
          */
         public void resize(long size) {

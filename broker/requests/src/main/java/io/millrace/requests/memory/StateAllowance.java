@@ -41,7 +41,7 @@ public final class StateAllowance {
     /**
      * Sets the total that this allowance holds.
      *
-     * @throws io.millrace.node.error.ApiException OVERLOADED if it must grow and cannot; it then keeps its size
+     * @throws io.millrace.errors.ApiException OVERLOADED if it must grow and cannot; it then keeps its size
      */
     public synchronized void resize(long bytes) {
         if (bytes <= heldBytes) {

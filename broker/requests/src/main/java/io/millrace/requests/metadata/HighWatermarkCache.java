@@ -1,10 +1,10 @@
 package io.millrace.requests.metadata;
 
+import io.millrace.errors.ApiError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.GroupError;
+import io.millrace.errors.PartitionError;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.GroupError;
-import io.millrace.node.error.PartitionError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;

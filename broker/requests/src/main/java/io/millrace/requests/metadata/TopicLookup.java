@@ -2,8 +2,8 @@ package io.millrace.requests.metadata;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.node.error.RequestError;
-import io.millrace.node.error.TopicError;
+import io.millrace.errors.RequestError;
+import io.millrace.errors.TopicError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.protocol.TopicName;
 import io.millrace.requests.health.Readiness;

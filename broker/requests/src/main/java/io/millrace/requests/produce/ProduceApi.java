@@ -1,6 +1,6 @@
 package io.millrace.requests.produce;
 
-import io.millrace.node.error.ApiException;
+import io.millrace.errors.ApiException;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.security.quota.Throttle;
 import io.millrace.partition.producer.SequencePolicy;

@@ -5,10 +5,10 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.RecordError;
+import io.millrace.errors.RequestError;
 import io.millrace.node.config.TopicSettingsCache;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.RecordError;
-import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.producer.SequencePolicy;
@@ -141,7 +141,7 @@ public final class ProduceValidator {
     /**
      * Validates all messages, and continues after an invalid one.
      *
-     * @throws io.millrace.node.error.ApiException if the request is rejected
+     * @throws io.millrace.errors.ApiException if the request is rejected
      */
     ValidatedProduce validate(ProduceRequest request) {
         return validate(

@@ -1,12 +1,12 @@
 package io.millrace.requests.produce;
 
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.PartitionError;
-import io.millrace.node.error.RecordError;
-import io.millrace.node.error.RequestError;
-import io.millrace.node.error.TopicError;
-import io.millrace.node.error.TransactionError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.PartitionError;
+import io.millrace.errors.RecordError;
+import io.millrace.errors.RequestError;
+import io.millrace.errors.TopicError;
+import io.millrace.errors.TransactionError;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.replica.produce.ProducerBatches;

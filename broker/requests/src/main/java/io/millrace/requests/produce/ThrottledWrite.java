@@ -1,7 +1,7 @@
 package io.millrace.requests.produce;
 
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RecordError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RecordError;
 import io.millrace.node.security.quota.Throttle;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResponse;

@@ -1,10 +1,10 @@
 package io.millrace.requests.produce;
 
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RecordError;
-import io.millrace.node.error.RequestError;
-import io.millrace.node.error.TransactionError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RecordError;
+import io.millrace.errors.RequestError;
+import io.millrace.errors.TransactionError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.requests.memory.StateAllowance;
 import java.util.LinkedHashMap;

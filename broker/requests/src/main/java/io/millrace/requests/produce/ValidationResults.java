@@ -1,7 +1,7 @@
 package io.millrace.requests.produce;
 
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.RecordError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.RecordError;
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.protocol.v1.ProduceResult;
 import java.util.ArrayList;
@@ -55,7 +55,7 @@ final class ValidationResults {
     /**
      * Checks that all messages are valid.
      *
-     * @throws io.millrace.node.error.ApiException listing all invalid messages, if there are any
+     * @throws io.millrace.errors.ApiException listing all invalid messages, if there are any
      */
     void requireAllValid() {
         TreeMap<Integer, ApiError> invalid = new TreeMap<>();

@@ -1,8 +1,8 @@
 package io.millrace.requests.produce;
 
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
+import io.millrace.errors.ApiException;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiException;
 import io.millrace.node.routing.ExpansionMemory;
 import io.millrace.node.routing.PartitionCall;
 import io.millrace.node.routing.PartitionGateway;
@@ -117,7 +117,7 @@ public final class WriteContext {
      * Sends a produce request to its partition.
      *
      * @param requiredLeader if present, only this broker may serve it
-     * @throws io.millrace.node.error.ApiException OVERLOADED if the connection has too many bytes in flight
+     * @throws io.millrace.errors.ApiException OVERLOADED if the connection has too many bytes in flight
      */
     CompletionStage<PartitionReply> send(
             PartitionTarget target, PartitionRequest.Produce produce, long deadlineMillis, OptionalInt requiredLeader) {

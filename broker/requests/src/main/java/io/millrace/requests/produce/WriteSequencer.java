@@ -1,8 +1,8 @@
 package io.millrace.requests.produce;
 
 import io.millrace.common.dispatch.Tenant;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RequestError;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;

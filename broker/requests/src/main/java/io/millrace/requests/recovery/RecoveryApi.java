@@ -1,9 +1,9 @@
 package io.millrace.requests.recovery;
 
 import io.millrace.coordinator.transaction.TransactionCoordinatorClient;
+import io.millrace.errors.RequestError;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.cluster.controller.MetadataReader;
-import io.millrace.node.error.RequestError;
 import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.node.routing.InspectionClient;
 import io.millrace.node.routing.LeaderView;

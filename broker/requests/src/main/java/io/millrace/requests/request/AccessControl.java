@@ -1,11 +1,11 @@
 package io.millrace.requests.request;
 
 import io.millrace.controller.api.Grant;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.ClusterError;
+import io.millrace.errors.SecurityError;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.ClusterError;
-import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.node.security.RunAs;
 import io.millrace.node.security.audit.AuditLog;

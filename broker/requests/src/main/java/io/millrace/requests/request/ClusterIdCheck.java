@@ -1,7 +1,7 @@
 package io.millrace.requests.request;
 
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ClusterError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.ClusterError;
 import io.millrace.requests.health.Readiness;
 import java.util.List;
 import java.util.Optional;

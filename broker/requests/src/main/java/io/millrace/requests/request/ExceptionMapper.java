@@ -1,9 +1,9 @@
 package io.millrace.requests.request;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RequestError;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;

@@ -2,7 +2,7 @@ package io.millrace.requests.schema;
 
 import io.millrace.coordinator.format.SchemaReply;
 import io.millrace.coordinator.format.SubjectRevision;
-import io.millrace.node.error.SchemaErrorCode;
+import io.millrace.errors.SchemaErrorCode;
 import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.protocol.v1.SchemaConfig.Compatibility;
 import io.millrace.protocol.v1.SchemaDefinition;

@@ -1,7 +1,7 @@
 package io.millrace.requests.schema;
 
 import io.millrace.common.net.ClientText;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.Bytes;
 import io.millrace.schema.format.Budget;
 import io.millrace.schema.format.ParsedSchema;

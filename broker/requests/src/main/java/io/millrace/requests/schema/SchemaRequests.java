@@ -1,8 +1,8 @@
 package io.millrace.requests.schema;
 
 import io.millrace.coordinator.format.SchemaCommand;
-import io.millrace.node.error.RequestError;
-import io.millrace.node.error.SchemaErrorCode;
+import io.millrace.errors.RequestError;
+import io.millrace.errors.SchemaErrorCode;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;

@@ -1,8 +1,8 @@
 package io.millrace.requests.security;
 
+import io.millrace.errors.RequestError;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.RequestError;
 import io.millrace.protocol.security.ScramCredential;
 import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -35,7 +35,7 @@ final class PasswordHasher {
     /**
      * Returns the credentials for all mechanisms.
      *
-     * @throws io.millrace.node.error.ApiException if the password is not valid, or if too many are waiting
+     * @throws io.millrace.errors.ApiException if the password is not valid, or if too many are waiting
      */
     CompletionStage<List<ScramCredential>> hash(String password, Owner owner) {
         try {

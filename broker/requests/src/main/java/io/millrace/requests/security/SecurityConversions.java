@@ -1,7 +1,7 @@
 package io.millrace.requests.security;
 
 import io.millrace.controller.metadata.User;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.protobuf.AclConversions;
 import io.millrace.protocol.protobuf.CertificateConversions;
 import io.millrace.protocol.protobuf.QuotaConversions;

@@ -14,7 +14,7 @@ import io.millrace.coordinator.share.ShareScanner;
 import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.coordinator.transfer.model.ReadResult;
-import io.millrace.node.error.PartitionError;
+import io.millrace.errors.PartitionError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.StoredRecord;

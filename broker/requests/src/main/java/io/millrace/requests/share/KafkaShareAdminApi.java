@@ -6,7 +6,7 @@ import io.millrace.controller.setting.SettingCatalog;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.share.protocol.ShareSettings;
-import io.millrace.node.error.GroupError;
+import io.millrace.errors.GroupError;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.ShareGroupDescription;

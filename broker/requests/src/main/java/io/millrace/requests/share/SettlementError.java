@@ -1,6 +1,6 @@
 package io.millrace.requests.share;
 
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import java.util.List;
 
 /**

@@ -1,7 +1,7 @@
 package io.millrace.requests.share;
 
 import io.millrace.common.net.ClientText;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.v1.ReceiveRequest;
 import io.millrace.protocol.v1.Settlement;
 import io.millrace.protocol.v1.SettlementFailure;

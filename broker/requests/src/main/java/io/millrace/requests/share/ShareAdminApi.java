@@ -12,7 +12,7 @@ import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.coordinator.transfer.PartitionReader;
-import io.millrace.node.error.SecurityError;
+import io.millrace.errors.SecurityError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;

@@ -7,7 +7,7 @@ import io.millrace.controller.metadata.InheritedSettings;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.Fence;
 import io.millrace.coordinator.runtime.CoordinatorKind;
-import io.millrace.node.error.ApiException;
+import io.millrace.errors.ApiException;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;

@@ -2,9 +2,9 @@ package io.millrace.requests.standby;
 
 import io.millrace.coordinator.format.EncodedError;
 import io.millrace.coordinator.runtime.CommonMessages;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.GroupError;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.GroupError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.v1.StateEntry;
 import io.millrace.protocol.v1.StateItem;
 import java.util.Optional;

@@ -1,11 +1,11 @@
 package io.millrace.requests.standby;
 
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.errors.ClusterError;
+import io.millrace.errors.RequestError;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.cluster.controller.MetadataReader;
-import io.millrace.node.error.ClusterError;
-import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.partition.replica.api.PartitionReply;

@@ -1,6 +1,6 @@
 package io.millrace.requests.trace;
 
-import io.millrace.node.error.PartitionError;
+import io.millrace.errors.PartitionError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordCursor;

@@ -2,7 +2,7 @@ package io.millrace.requests.trace;
 
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
-import io.millrace.node.error.PartitionError;
+import io.millrace.errors.PartitionError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.Bytes;

@@ -2,8 +2,8 @@ package io.millrace.requests.tracing;
 
 import akka.Done;
 import io.millrace.common.net.RateLimitedLog;
+import io.millrace.errors.ApiException;
 import io.millrace.node.config.BrokerSettings;
-import io.millrace.node.error.ApiException;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.node.routing.WriteTracer;

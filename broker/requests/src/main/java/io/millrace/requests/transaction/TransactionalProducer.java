@@ -3,7 +3,7 @@ package io.millrace.requests.transaction;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.v1.Transaction;
 
 /** A transactional id with the producer id and epoch that a request claims for it. */
@@ -13,7 +13,7 @@ public record TransactionalProducer(String transactionalId, long producerId, sho
     /**
      * Converts the transaction of a request.
      *
-     * @throws io.millrace.node.error.ApiException INVALID_REQUEST if a field is out of range
+     * @throws io.millrace.errors.ApiException INVALID_REQUEST if a field is out of range
      */
     public static TransactionalProducer of(Transaction transaction) {
         checkId(transaction.getTransactionalId());
@@ -35,7 +35,7 @@ public record TransactionalProducer(String transactionalId, long producerId, sho
     /**
      * Checks a transactional id.
      *
-     * @throws io.millrace.node.error.ApiException INVALID_REQUEST if it is not valid
+     * @throws io.millrace.errors.ApiException INVALID_REQUEST if it is not valid
      */
     public static void checkId(String id) {
         if (id.isEmpty()

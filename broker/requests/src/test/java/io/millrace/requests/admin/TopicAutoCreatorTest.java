@@ -3,11 +3,11 @@ package io.millrace.requests.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RequestError;
-import io.millrace.node.error.SecurityError;
-import io.millrace.node.error.TopicError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RequestError;
+import io.millrace.errors.SecurityError;
+import io.millrace.errors.TopicError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.node.security.audit.AuditLog;
 import io.millrace.protocol.security.Operation;

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Message;
 import io.millrace.common.pacing.Backoff;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.GroupError;
-import io.millrace.node.error.PartitionError;
-import io.millrace.node.error.RequestError;
-import io.millrace.node.error.TopicError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.GroupError;
+import io.millrace.errors.PartitionError;
+import io.millrace.errors.RequestError;
+import io.millrace.errors.TopicError;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitOffsetsResponse;
 import io.millrace.protocol.v1.CommitResult;

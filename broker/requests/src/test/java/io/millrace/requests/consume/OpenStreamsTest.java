@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RequestError;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RequestError;
 import io.millrace.requests.memory.StateAllowance;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;

@@ -2,9 +2,9 @@ package io.millrace.requests.fetch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.PartitionError;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.PartitionError;
+import io.millrace.errors.RequestError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.raft.log.LogSlice;

@@ -3,8 +3,8 @@ package io.millrace.requests.fetch;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.PartitionError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.PartitionError;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.List;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.PartitionKey;
 import org.junit.jupiter.api.Test;
 

@@ -3,7 +3,7 @@ package io.millrace.requests.memory;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.common.memory.MemoryPool;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import org.junit.jupiter.api.Test;
 
 class RequestBudgetTest {

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.common.memory.InFlightKind;
 import io.millrace.common.memory.MemoryPool;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RequestError;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RequestError;
 import io.millrace.node.security.authentication.ManualAuthenticator;
 import io.millrace.requests.request.ConnectionId;
 import io.millrace.requests.request.RequestContext;

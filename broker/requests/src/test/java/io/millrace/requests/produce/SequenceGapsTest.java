@@ -2,12 +2,12 @@ package io.millrace.requests.produce;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.errors.ApiError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RecordError;
+import io.millrace.errors.RequestError;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RecordError;
-import io.millrace.node.error.RequestError;
 import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.requests.memory.StateAllowance;

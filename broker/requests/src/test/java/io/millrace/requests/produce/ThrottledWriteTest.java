@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RecordError;
+import io.millrace.errors.RequestError;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RecordError;
-import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.RequestListener;
 import io.millrace.node.security.quota.VirtualQuotas;

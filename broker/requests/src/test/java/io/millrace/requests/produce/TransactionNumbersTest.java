@@ -3,12 +3,12 @@ package io.millrace.requests.produce;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RequestError;
+import io.millrace.errors.TransactionError;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RequestError;
-import io.millrace.node.error.TransactionError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.requests.memory.StateAllowance;
 import java.util.ArrayList;

@@ -2,8 +2,8 @@ package io.millrace.requests.produce;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.node.error.RecordError;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RecordError;
+import io.millrace.errors.RequestError;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

@@ -3,7 +3,7 @@ package io.millrace.requests.request;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.node.error.TopicError;
+import io.millrace.errors.TopicError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.node.security.audit.AuditLog;
 import io.millrace.protocol.security.Resource;

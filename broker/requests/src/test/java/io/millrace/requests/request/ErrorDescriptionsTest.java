@@ -2,12 +2,12 @@ package io.millrace.requests.request;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ClusterError;
-import io.millrace.node.error.GroupError;
-import io.millrace.node.error.RequestError;
-import io.millrace.node.error.SecurityError;
-import io.millrace.node.error.TopicError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.ClusterError;
+import io.millrace.errors.GroupError;
+import io.millrace.errors.RequestError;
+import io.millrace.errors.SecurityError;
+import io.millrace.errors.TopicError;
 import io.millrace.protocol.v1.Error;
 import java.util.List;
 import java.util.stream.Stream;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
-import io.millrace.node.error.ApiException;
+import io.millrace.errors.ApiException;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.Error;
 import io.millrace.protocol.v1.FetchRequest;

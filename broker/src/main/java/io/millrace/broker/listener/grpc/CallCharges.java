@@ -31,7 +31,7 @@ record CallCharges(RequestBudget requests, Capacity connectionState) {
      * Charges a call and starts it. The charge ends when the call has ended and its handler has completed, because a
      * cancelled call does not stop the handler.
      *
-     * @throws io.millrace.node.error.ApiException if the call does not fit
+     * @throws io.millrace.errors.ApiException if the call does not fit
      */
     CompletionStage<HttpResponse> track(
             MethodDescriptor method,

@@ -4,7 +4,7 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.RawHeader;
 import akka.japi.function.Function;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import io.millrace.protocol.ClusterIdHeader;
 import io.millrace.protocol.v1.ClusterService;
 import io.millrace.requests.request.ClusterIdCheck;

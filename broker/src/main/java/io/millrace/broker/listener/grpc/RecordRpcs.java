@@ -11,7 +11,7 @@ import akka.stream.KillSwitches;
 import akka.stream.SharedKillSwitch;
 import akka.stream.javadsl.Source;
 import io.millrace.broker.listener.grpc.transport.FileResponses;
-import io.millrace.node.error.ClusterError;
+import io.millrace.errors.ClusterError;
 import io.millrace.protocol.v1.FetchStreamRequest;
 import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.GroupServiceGrpc;

@@ -2,7 +2,7 @@ package io.millrace.broker.listener.grpc;
 
 import akka.grpc.ProtobufSerializer;
 import akka.util.ByteString;
-import io.millrace.node.error.RecordError;
+import io.millrace.errors.RecordError;
 
 /**
  * A size limit for the requests of the standard services, which contain only a name. A large message of unknown fields

@@ -2,7 +2,7 @@ package io.millrace.broker.listener.http;
 
 import akka.util.ByteString;
 import io.millrace.common.net.ReceiveMemoryPool;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;

@@ -7,7 +7,7 @@ import akka.http.javadsl.model.StatusCodes;
 import akka.http.javadsl.model.headers.RawHeader;
 import com.google.rpc.Code;
 import io.millrace.common.net.ClientText;
-import io.millrace.node.error.ErrorDescription;
+import io.millrace.errors.ErrorDescription;
 import io.millrace.requests.request.ExceptionMapper;
 import java.util.List;
 import java.util.Map;

@@ -14,7 +14,7 @@ import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import com.google.protobuf.Message;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import java.util.List;
 
 /** JSON requests and responses. Responses are indented, because operators read them with curl. */
@@ -66,7 +66,7 @@ final class Json {
     /**
      * Parses a request body.
      *
-     * @throws io.millrace.node.error.ApiException if it is not valid JSON for this type
+     * @throws io.millrace.errors.ApiException if it is not valid JSON for this type
      */
     static <T> T read(String body, Class<T> type) {
         try {

@@ -5,7 +5,7 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.millrace.broker.logging.AuditOutput;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;

@@ -15,7 +15,7 @@ import akka.management.cluster.javadsl.ClusterHttpManagementRoutes;
 import akka.management.javadsl.ManagementRouteProvider;
 import akka.management.javadsl.ManagementRouteProviderSettings;
 import com.google.common.base.Suppliers;
-import io.millrace.node.error.ApiException;
+import io.millrace.errors.ApiException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;

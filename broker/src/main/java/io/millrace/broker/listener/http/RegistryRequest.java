@@ -1,20 +1,20 @@
 package io.millrace.broker.listener.http;
 
-import static io.millrace.node.error.SchemaErrorCode.INVALID_COMPATIBILITY;
-import static io.millrace.node.error.SchemaErrorCode.INVALID_MODE;
-import static io.millrace.node.error.SchemaErrorCode.INVALID_SCHEMA;
-import static io.millrace.node.error.SchemaErrorCode.INVALID_SUBJECT;
-import static io.millrace.node.error.SchemaErrorCode.INVALID_VERSION;
-import static io.millrace.node.error.SchemaErrorCode.NOT_PERMITTED;
-import static io.millrace.node.error.SchemaErrorCode.SCHEMA_NOT_FOUND;
+import static io.millrace.errors.SchemaErrorCode.INVALID_COMPATIBILITY;
+import static io.millrace.errors.SchemaErrorCode.INVALID_MODE;
+import static io.millrace.errors.SchemaErrorCode.INVALID_SCHEMA;
+import static io.millrace.errors.SchemaErrorCode.INVALID_SUBJECT;
+import static io.millrace.errors.SchemaErrorCode.INVALID_VERSION;
+import static io.millrace.errors.SchemaErrorCode.NOT_PERMITTED;
+import static io.millrace.errors.SchemaErrorCode.SCHEMA_NOT_FOUND;
 
 import akka.http.javadsl.model.Query;
 import akka.http.scaladsl.model.IllegalUriException;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.common.net.ClientText;
-import io.millrace.node.error.RequestError;
-import io.millrace.node.error.SchemaErrorCode;
+import io.millrace.errors.RequestError;
+import io.millrace.errors.SchemaErrorCode;
 import io.millrace.protocol.v1.SchemaConfig;
 import io.millrace.protocol.v1.SchemaDefinition;
 import io.millrace.protocol.v1.SchemaReference;

@@ -9,7 +9,7 @@ import io.grpc.MethodDescriptor;
 import io.grpc.protobuf.ProtoMethodDescriptorSupplier;
 import io.millrace.broker.listener.rpc.RpcBinding;
 import io.millrace.broker.listener.rpc.RpcTable;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.v1.Http;
 import io.millrace.protocol.v1.HttpBinding;
 import io.millrace.requests.Apis;

@@ -12,7 +12,7 @@ import io.millrace.broker.listener.net.ResponseFrame;
 import io.millrace.common.net.ClientText;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.common.net.ReceiveMemoryPool;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.protocol.security.Principal;
 import io.millrace.requests.memory.RequestBudget;

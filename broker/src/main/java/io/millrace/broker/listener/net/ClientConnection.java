@@ -3,10 +3,10 @@ package io.millrace.broker.listener.net;
 import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.PeriodicTask;
 import io.millrace.common.net.ReceiveMemoryPool;
+import io.millrace.errors.RequestError;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.config.BrokerSettings.PortLimits;
 import io.millrace.node.config.NamedListener;
-import io.millrace.node.error.RequestError;
 import io.millrace.node.security.Session;
 import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.node.security.quota.ConnectionQuota;
@@ -170,7 +170,7 @@ public final class ClientConnection {
     /**
      * Counts this connection against the quota of a principal that has authenticated on it, until it closes.
      *
-     * @throws io.millrace.node.error.ApiException QUOTA_EXCEEDED or OVERLOADED if the principal or the port may have no
+     * @throws io.millrace.errors.ApiException QUOTA_EXCEEDED or OVERLOADED if the principal or the port may have no
      *     more
      */
     public void countFor(Principal principal) {

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.net;
 
 import io.millrace.common.net.EventLoops;
-import io.millrace.node.error.ApiException;
+import io.millrace.errors.ApiException;
 import io.millrace.node.security.Session;
 import io.millrace.node.security.authentication.Authenticator;
 import io.netty.util.concurrent.EventExecutor;

@@ -32,7 +32,7 @@ public final class MutatedSources extends ClassLoader {
     private static final List<String> RELOADED_PACKAGES = List.of(
             "io.millrace.raft.",
             "io.millrace.partition.",
-            "io.millrace.node.error.",
+            "io.millrace.errors.",
             "io.millrace.controller.",
             "io.millrace.tiering.",
             "io.millrace.node.",

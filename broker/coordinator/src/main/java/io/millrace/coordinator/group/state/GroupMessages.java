@@ -8,7 +8,7 @@ import io.millrace.coordinator.format.StoredConsumerTimeouts;
 import io.millrace.coordinator.format.StoredMarker;
 import io.millrace.coordinator.format.StoredOffset;
 import io.millrace.coordinator.runtime.CommonMessages;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.TopicPartitions;
 import java.util.Collection;

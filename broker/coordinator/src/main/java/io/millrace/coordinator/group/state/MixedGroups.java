@@ -11,7 +11,7 @@ import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.format.StoredGroupRecord;
 import io.millrace.coordinator.group.classic.ConsumerProtocol;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -2,8 +2,8 @@ package io.millrace.coordinator.schema.state;
 
 import io.millrace.coordinator.format.SchemaReply;
 import io.millrace.coordinator.format.StoredSchemaRecord.Schema;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.SchemaErrorCode;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.SchemaErrorCode;
 import io.millrace.protocol.v1.SchemaDefinition;
 import io.millrace.protocol.v1.SchemaReference;
 import io.millrace.schema.Schemas;

@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.millrace.coordinator.format.StoredSchemaRecord;
 import io.millrace.coordinator.format.StoredSchemaRecord.Schema;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.Sha256;
 import io.millrace.protocol.v1.StateItem;
 import java.nio.ByteBuffer;

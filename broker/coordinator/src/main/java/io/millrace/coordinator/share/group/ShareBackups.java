@@ -23,7 +23,7 @@ import io.millrace.coordinator.share.protocol.ShareLimits;
 import io.millrace.coordinator.share.state.MessageRange;
 import io.millrace.coordinator.share.state.ShareContext;
 import io.millrace.coordinator.share.state.ShareGroupState;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.ImportStateResponse;
 import java.lang.ref.SoftReference;

@@ -3,7 +3,7 @@ package io.millrace.coordinator.share.protocol;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.runtime.CommonMessages;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 
 /** Factories for the messages of {@code share_commands.proto}. */
 public final class ShareMessages {

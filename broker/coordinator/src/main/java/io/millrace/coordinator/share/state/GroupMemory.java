@@ -1,7 +1,7 @@
 package io.millrace.coordinator.share.state;
 
+import io.millrace.errors.ApiError;
 import io.millrace.node.capacity.Capacity;
-import io.millrace.node.error.ApiError;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.Optional;

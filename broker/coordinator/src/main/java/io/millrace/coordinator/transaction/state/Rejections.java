@@ -3,8 +3,8 @@ package io.millrace.coordinator.transaction.state;
 import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
 import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.runtime.CommonMessages;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.TransactionError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.TransactionError;
 import java.util.Optional;
 
 /** The replies with which the transaction coordinator rejects requests. */

@@ -1,11 +1,11 @@
 package io.millrace.coordinator.transaction.state;
 
 import io.millrace.coordinator.runtime.StateKind;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.TransactionError;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.capacity.StateBytes;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.TransactionError;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;

@@ -6,7 +6,7 @@ import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.format.StoredMarker;
 import io.millrace.coordinator.runtime.CommonMessages;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.HeartbeatResponse;
 import java.util.List;

@@ -4,7 +4,7 @@ import static io.millrace.coordinator.group.state.SimulatedMembers.GROUP;
 
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.runtime.CommonMessages;
-import io.millrace.node.error.GroupError;
+import io.millrace.errors.GroupError;
 import io.millrace.protocol.PartitionKey;
 import java.util.List;
 import java.util.Optional;

@@ -6,7 +6,7 @@ import io.millrace.coordinator.format.StoredGroupRecord;
 import io.millrace.coordinator.format.StoredOffset;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.KeyedRecord;
-import io.millrace.node.error.GroupError;
+import io.millrace.errors.GroupError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.GroupState;
 import java.util.ArrayList;

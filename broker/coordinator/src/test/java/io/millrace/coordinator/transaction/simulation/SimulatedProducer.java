@@ -17,7 +17,7 @@ import io.millrace.coordinator.simulation.SimulatedNetwork;
 import io.millrace.coordinator.simulation.SimulatedNetwork.Delivery;
 import io.millrace.coordinator.transaction.state.Participants;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
-import io.millrace.node.error.TransactionError;
+import io.millrace.errors.TransactionError;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.RecordBatch;

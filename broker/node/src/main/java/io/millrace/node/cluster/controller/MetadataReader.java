@@ -7,7 +7,7 @@ import io.millrace.common.pacing.Backoff;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
-import io.millrace.node.error.ClusterError;
+import io.millrace.errors.ClusterError;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.message.ReadOutcome;
 import java.util.concurrent.CompletableFuture;

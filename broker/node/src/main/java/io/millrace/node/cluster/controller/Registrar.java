@@ -10,7 +10,7 @@ import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.common.pacing.Backoff;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import java.time.Duration;
 
 /**

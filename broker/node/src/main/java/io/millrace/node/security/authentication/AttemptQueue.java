@@ -1,6 +1,6 @@
 package io.millrace.node.security.authentication;
 
-import io.millrace.node.error.SecurityError;
+import io.millrace.errors.SecurityError;
 import io.millrace.node.security.Session;
 import java.net.InetAddress;
 import java.util.ArrayDeque;
@@ -44,7 +44,7 @@ final class AttemptQueue {
      * Runs a check on the executor, after the stages of the source's earlier checks have completed.
      *
      * @param key identifies the credentials and the address
-     * @throws io.millrace.node.error.ApiException AUTHENTICATION_UNAVAILABLE if too many attempts are waiting
+     * @throws io.millrace.errors.ApiException AUTHENTICATION_UNAVAILABLE if too many attempts are waiting
      */
     CompletionStage<Session> submit(InetAddress address, String key, Supplier<CompletionStage<Session>> check) {
         byte[] bytes = address.getAddress();

@@ -1,6 +1,6 @@
 package io.millrace.node.security.authentication;
 
-import io.millrace.node.error.SecurityError;
+import io.millrace.errors.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.security.ScramMechanism;
 import java.net.InetSocketAddress;
@@ -40,7 +40,7 @@ public interface Authenticator {
     /**
      * Starts a SCRAM exchange.
      *
-     * @throws io.millrace.node.error.ApiException BROKER_NOT_READY, or SECURITY_DISABLED if there are no users
+     * @throws io.millrace.errors.ApiException BROKER_NOT_READY, or SECURITY_DISABLED if there are no users
      */
     default ScramChallenge startScram(ScramMechanism mechanism, String user, InetSocketAddress client) {
         throw new SecurityError.SecurityDisabled().asException();

@@ -1,10 +1,10 @@
 package io.millrace.node.security.authentication;
 
 import io.millrace.controller.metadata.SecurityMetadata;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.ClusterError;
+import io.millrace.errors.SecurityError;
 import io.millrace.node.config.SecuritySettings;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.ClusterError;
-import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.protocol.Base64Text;

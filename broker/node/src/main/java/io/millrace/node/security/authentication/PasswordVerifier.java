@@ -2,8 +2,8 @@ package io.millrace.node.security.authentication;
 
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.metadata.User;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.SecurityError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.ScramCredential;

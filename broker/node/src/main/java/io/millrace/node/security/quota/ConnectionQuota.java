@@ -1,7 +1,7 @@
 package io.millrace.node.security.quota;
 
 import io.millrace.common.pacing.Backoff;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.security.Principal;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -87,7 +87,7 @@ public final class ConnectionQuota {
         /**
          * Counts the connection for a principal that has authenticated on it. Repeated calls take no lock.
          *
-         * @throws io.millrace.node.error.ApiException QUOTA_EXCEEDED if the principal may have no more connections
+         * @throws io.millrace.errors.ApiException QUOTA_EXCEEDED if the principal may have no more connections
          */
         public void admit(Principal principal) {
             if (principals.contains(principal)) {

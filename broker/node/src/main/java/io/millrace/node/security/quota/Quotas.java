@@ -2,9 +2,9 @@ package io.millrace.node.security.quota;
 
 import io.millrace.common.memory.InFlightKind;
 import io.millrace.common.memory.MemoryPool;
+import io.millrace.errors.ApiException;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiException;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.QuotaEntity;

@@ -2,9 +2,9 @@ package io.millrace.node.security.quota;
 
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.common.memory.InFlightKind;
+import io.millrace.errors.RequestError;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.RequestError;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.QuotaEntity;
@@ -70,7 +70,7 @@ public final class RateQuota {
     /**
      * Returns the client's throttle, or null if its requests need none. That case takes no lock.
      *
-     * @throws io.millrace.node.error.ApiException OVERLOADED if too many principals have a throttle
+     * @throws io.millrace.errors.ApiException OVERLOADED if too many principals have a throttle
      */
     public @Nullable Throttle of(Principal principal, String clientId) {
         Map<QuotaEntity, Quota> quotas = configured.get();

@@ -2,7 +2,7 @@ package io.millrace.node.security.quota;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.QuotaEntity;
@@ -67,7 +67,7 @@ public final class StorageQuota {
     /**
      * Checks that records may be added to a topic.
      *
-     * @throws io.millrace.node.error.ApiException STORAGE_QUOTA_EXCEEDED if its owner has used up its quota
+     * @throws io.millrace.errors.ApiException STORAGE_QUOTA_EXCEEDED if its owner has used up its quota
      */
     public void require(TopicMetadata topic) {
         require(topic, storedBytes);

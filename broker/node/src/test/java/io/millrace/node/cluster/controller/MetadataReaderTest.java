@@ -9,7 +9,7 @@ import com.typesafe.config.ConfigFactory;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
-import io.millrace.node.error.ApiException;
+import io.millrace.errors.ApiException;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.message.ReadOutcome;
 import java.util.Optional;

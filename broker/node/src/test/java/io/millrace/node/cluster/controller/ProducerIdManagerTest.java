@@ -3,8 +3,8 @@ package io.millrace.node.cluster.controller;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.ClusterError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.ClusterError;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;

@@ -1,7 +1,7 @@
 package io.millrace.node.security.authentication;
 
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.SecurityError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.security.Principal;
 import java.net.InetSocketAddress;

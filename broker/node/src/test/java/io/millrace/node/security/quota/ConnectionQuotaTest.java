@@ -3,8 +3,8 @@ package io.millrace.node.security.quota;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.security.Principal;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.grpc.transport;
 
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
 import java.util.function.IntBinaryOperator;
@@ -45,7 +45,7 @@ final class MessageDeframer {
      * Consumes input up to the end of the next message.
      *
      * @return the message, or null if all input was consumed without completing one
-     * @throws io.millrace.node.error.ApiException if the message is too large or its flag is invalid
+     * @throws io.millrace.errors.ApiException if the message is too large or its flag is invalid
      */
     @Nullable RequestMessage read(ByteBuf input) {
         while (headerBytes < RequestMessage.HEADER_BYTES) {

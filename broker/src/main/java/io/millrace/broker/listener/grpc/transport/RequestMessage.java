@@ -1,9 +1,9 @@
 package io.millrace.broker.listener.grpc.transport;
 
 import akka.util.ByteString;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RecordError;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RecordError;
+import io.millrace.errors.RequestError;
 import java.io.ByteArrayInputStream;
 import java.io.EOFException;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka.admin;
 
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.protobuf.AclConversions;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Operation;

@@ -2,8 +2,8 @@ package io.millrace.broker.listener.kafka.admin;
 
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.node.error.RequestError;
-import io.millrace.node.error.SecurityError;
+import io.millrace.errors.RequestError;
+import io.millrace.errors.SecurityError;
 import io.millrace.protocol.security.ScramCredential;
 import io.millrace.protocol.security.ScramMechanism;
 import io.millrace.requests.request.RequestContext;

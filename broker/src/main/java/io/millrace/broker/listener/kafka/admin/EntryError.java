@@ -2,9 +2,9 @@ package io.millrace.broker.listener.kafka.admin;
 
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RequestError;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import org.jspecify.annotations.Nullable;
 

@@ -3,7 +3,7 @@ package io.millrace.broker.listener.kafka.admin;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.node.error.ApiException;
+import io.millrace.errors.ApiException;
 import io.millrace.node.security.quota.Quotas;
 import io.millrace.protocol.security.Principal;
 import io.millrace.shaded.kafka.common.protocol.Errors;

@@ -2,10 +2,10 @@ package io.millrace.broker.listener.kafka.admin;
 
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.node.error.ClusterError;
-import io.millrace.node.error.PartitionError;
-import io.millrace.node.error.RequestError;
-import io.millrace.node.error.SecurityError;
+import io.millrace.errors.ClusterError;
+import io.millrace.errors.PartitionError;
+import io.millrace.errors.RequestError;
+import io.millrace.errors.SecurityError;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.ListReassignmentsRequest;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;

@@ -2,9 +2,9 @@ package io.millrace.broker.listener.kafka.records;
 
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.RequestError;
-import io.millrace.node.error.SecurityError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.RequestError;
+import io.millrace.errors.SecurityError;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka.records;
 
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import io.millrace.requests.fetch.LeaderReadApi;
 import io.millrace.requests.fetch.LeaderReadApi.Found;
 import io.millrace.requests.fetch.LeaderReadApi.Lookup;

@@ -2,9 +2,9 @@ package io.millrace.broker.listener.kafka.records;
 
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.TopicIds;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.PartitionError;
-import io.millrace.node.error.SecurityError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.PartitionError;
+import io.millrace.errors.SecurityError;
 import io.millrace.requests.fetch.LeaderReadApi;
 import io.millrace.requests.metadata.MetadataApi;
 import io.millrace.requests.metadata.MetadataApi.CurrentLeader;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka.request;
 
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.RequestError;
 import io.millrace.requests.request.RequestContext;
 import java.time.Duration;
 import java.util.ArrayList;

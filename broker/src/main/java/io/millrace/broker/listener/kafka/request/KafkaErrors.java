@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.kafka.request;
 
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.SecurityError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.SecurityError;
 import io.millrace.protocol.security.Resource;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 

@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.kafka.request;
 
-import io.millrace.node.error.ApiError;
+import io.millrace.errors.ApiError;
 import io.millrace.requests.fetch.ReadContext;
 import io.millrace.requests.memory.RequestBudget;
 import io.millrace.requests.memory.ResponseMemoryPool;
@@ -103,7 +103,7 @@ public final class KafkaRequest {
     /**
      * Charges the result of one entry, if it is a part of the response. A few bytes can ask for a large result.
      *
-     * @throws io.millrace.node.error.ApiException if it does not fit, in which case the caller must drop it
+     * @throws io.millrace.errors.ApiException if it does not fit, in which case the caller must drop it
      */
     public <R> R keep(R result) {
         if (result instanceof Message part) {

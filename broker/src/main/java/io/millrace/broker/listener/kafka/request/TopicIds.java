@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.kafka.request;
 
-import io.millrace.node.error.ClusterError;
+import io.millrace.errors.ClusterError;
 import io.millrace.shaded.kafka.common.Uuid;
 import java.nio.charset.StandardCharsets;
 import java.util.List;

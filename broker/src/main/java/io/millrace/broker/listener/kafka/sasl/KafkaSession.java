@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.kafka.sasl;
 
-import io.millrace.node.error.SecurityError;
+import io.millrace.errors.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.security.Principal;
 import org.jspecify.annotations.Nullable;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka.sasl;
 
-import io.millrace.node.error.ApiException;
-import io.millrace.node.error.SecurityError;
+import io.millrace.errors.ApiException;
+import io.millrace.errors.SecurityError;
 import io.millrace.node.security.Session;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;

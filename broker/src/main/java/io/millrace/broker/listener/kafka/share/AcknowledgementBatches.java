@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka.share;
 
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.v1.Settlement;
 import io.millrace.requests.share.SharedPartition;
 import java.util.EnumMap;

@@ -6,7 +6,7 @@ import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
-import io.millrace.node.error.RequestError;
+import io.millrace.errors.RequestError;
 import io.millrace.requests.Apis;
 import io.millrace.requests.group.GroupRequestValidator;
 import io.millrace.requests.memory.StateAllowance;

@@ -4,9 +4,9 @@ import static io.millrace.broker.listener.kafka.request.KafkaCalls.call;
 
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.RequestError;
-import io.millrace.node.error.TransactionError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.RequestError;
+import io.millrace.errors.TransactionError;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.v1.InitProducerRequest;
 import io.millrace.requests.produce.ProducerIdApi;

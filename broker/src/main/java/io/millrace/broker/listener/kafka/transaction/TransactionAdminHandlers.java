@@ -5,8 +5,8 @@ import static io.millrace.broker.listener.kafka.request.KafkaCalls.each;
 
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.TransactionError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.TransactionError;
 import io.millrace.protocol.v1.DescribeTransactionRequest;
 import io.millrace.protocol.v1.TransactionDescription;
 import io.millrace.protocol.v1.TransactionPartition;

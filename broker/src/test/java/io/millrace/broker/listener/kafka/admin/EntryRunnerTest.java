@@ -6,7 +6,7 @@ import io.millrace.broker.listener.kafka.request.ConnectionResources;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.common.memory.MemoryPool;
-import io.millrace.node.error.TopicError;
+import io.millrace.errors.TopicError;
 import io.millrace.requests.memory.RequestBudget;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.request.ConnectionId;

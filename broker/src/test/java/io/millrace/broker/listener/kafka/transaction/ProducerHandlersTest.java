@@ -2,10 +2,10 @@ package io.millrace.broker.listener.kafka.transaction;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ClusterError;
-import io.millrace.node.error.RequestError;
-import io.millrace.node.error.TransactionError;
+import io.millrace.errors.ApiError;
+import io.millrace.errors.ClusterError;
+import io.millrace.errors.RequestError;
+import io.millrace.errors.TransactionError;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.util.List;
 import java.util.OptionalInt;

@@ -1,4 +1,4 @@
-package io.millrace.node.error;
+package io.millrace.errors;
 
 import io.millrace.common.net.ClientText;
 import java.util.concurrent.CompletionException;

@@ -1,7 +1,7 @@
-package io.millrace.node.error;
+package io.millrace.errors;
 
-import static io.millrace.node.error.ErrorDescription.error;
-import static io.millrace.node.error.ErrorDescription.name;
+import static io.millrace.errors.ErrorDescription.error;
+import static io.millrace.errors.ErrorDescription.name;
 
 import com.google.rpc.Code;
 import io.millrace.common.net.ClientText;

@@ -4,6 +4,6 @@
  * detects a failure creates the error that the listener returns.
  */
 @NullMarked
-package io.millrace.node.error;
+package io.millrace.errors;
 
 import org.jspecify.annotations.NullMarked;

@@ -1,9 +1,9 @@
-package io.millrace.node.error;
+package io.millrace.errors;
 
 import static io.millrace.common.net.ClientText.escape;
-import static io.millrace.node.error.ErrorDescription.error;
-import static io.millrace.node.error.ErrorDescription.name;
-import static io.millrace.node.error.ErrorDescription.quote;
+import static io.millrace.errors.ErrorDescription.error;
+import static io.millrace.errors.ErrorDescription.name;
+import static io.millrace.errors.ErrorDescription.quote;
 
 import com.google.rpc.Code;
 import io.millrace.common.serialization.SerialName;

@@ -1,4 +1,4 @@
-package io.millrace.node.error;
+package io.millrace.errors;
 
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.databind.annotation.JsonTypeIdResolver;

@@ -1,4 +1,4 @@
-package io.millrace.node.error;
+package io.millrace.errors;
 
 /** The error codes of Confluent's Schema Registry API. The first three digits are the HTTP status. */
 public enum SchemaErrorCode {

@@ -1,4 +1,4 @@
-package io.millrace.node.error;
+package io.millrace.errors;
 
 import static io.millrace.common.net.ClientText.escape;
 
