@@ -409,8 +409,8 @@ public final class MillraceClient implements AutoCloseable {
     }
 
     /**
-     * Calls a unary RPC of the {@code .proto} files on any broker, and waits for its response. Operators' calls are
-     * available in this form, and the {@code .proto} files describe them:
+     * Calls a unary RPC of the {@code .proto} files on any broker, and waits for its response. Use it for the
+     * operations that have no hand-written method:
      *
      * <pre>{@code
      * var request = CheckBrokerStopRequest.newBuilder().setBrokerId(2).build();

@@ -25,14 +25,14 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The serializer for a rolling upgrade from 3.0.0, which has a message for each failure instead of
+ * The serializer for a rolling upgrade from 3.0.0. That release has one message type for each failure, instead of
  * {@link ControllerReply.Failed} and {@link MetadataResult.Rejected}. Thread-safe.
  *
  * <p>It writes a failure with the name and fields of 3.0.0, and adds the error in the field {@code error}. A broker of
  * 3.0.0 ignores that field, and a later one prefers it. A new error needs no change here, because 3.0.0 receives it as
  * an invalid request with its message.
  *
- * <p>A release that no longer runs with 3.0.0 only needs to read the field {@code error}, under any of these names.
+ * <p>After the support for 3.0.0 has ended, read only the field {@code error}, but keep accepting these names.
  */
 public final class Release3Serializer extends NamedCborSerializer {
     private static final String REPLY_PREFIX = "controller-reply.";

@@ -32,7 +32,7 @@ public record CallOptions(boolean retriesLikeRead, Duration extraTime) {
     }
 
     /**
-     * Returns a copy with longer timeouts.
+     * Returns a copy with this {@code extraTime}.
      *
      * @param time the time to add to the client's timeouts
      * @return the new options

@@ -30,6 +30,8 @@ public final class Progress {
      *   ▲                        │                    │
      *   └────────────────────────┴────────────────────┘  rejected, or a new incarnation
      * </pre>
+     *
+     * An accepted heartbeat also leads from {@link #PROBE} directly to {@link #REPLICATE}.
      */
     enum State {
         /** The leader does not know where the logs match. It may send one message with entries to find out. */
@@ -39,7 +41,7 @@ public final class Progress {
         /** The logs match. The leader pipelines messages within the in-flight window. */
         REPLICATE;
 
-        /** The legal transitions. An accepted heartbeat leads from {@link #PROBE} directly to {@link #REPLICATE}. */
+        /** The legal transitions. */
         private static final Map<State, Set<State>> TRANSITIONS = new EnumMap<>(Map.of(
                 PROBE, EnumSet.of(PROBE_SENT, REPLICATE),
                 PROBE_SENT, EnumSet.of(PROBE, REPLICATE),
@@ -114,7 +116,7 @@ public final class Progress {
     }
 
     /**
-     * Returns the initial progress of a member. A member without a vote may not have learned yet that its rebuild was
+     * Returns the initial progress of a member. A non-voter may not have learned yet that its rebuild was
      * approved. The leader therefore assumes its previous incarnation, until the member responds with the new one.
      */
     static Progress of(NodeId member, Membership membership, long nextIndex, long nowMillis) {
@@ -131,7 +133,7 @@ public final class Progress {
      * Checks the incarnation of a response. A new incarnation means that the follower has lost its disk, so its
      * progress is reset, even within a term.
      *
-     * @return whether to process the response; false if it comes from an earlier incarnation
+     * @return whether to process the response; false for incarnation 0 or the direct predecessor of the assumed one
      */
     public boolean acceptIncarnation(long senderIncarnation) {
         if (senderIncarnation == incarnation) {

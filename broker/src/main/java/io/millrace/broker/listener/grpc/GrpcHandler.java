@@ -14,7 +14,8 @@ import java.util.function.BiFunction;
  * The handler of an RPC, in the form in which a generated server calls it. The factory methods check the message types.
  *
  * @param rpcName the name in the {@code .proto} file, without the service
- * @param function takes a request or a source of requests, and returns a stage or a source of responses
+ * @param function takes a request or a source of requests, and returns a {@link CompletionStage} or a {@link Source}
+ *     of responses
  */
 record GrpcHandler(String rpcName, BiFunction<Object, Metadata, Object> function) {
     static <Q extends Message, R extends Message> GrpcHandler of(RpcBinding<Q, R> binding) {

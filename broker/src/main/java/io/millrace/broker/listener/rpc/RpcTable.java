@@ -50,8 +50,8 @@ public final class RpcTable {
     private RpcTable() {}
 
     /**
-     * Returns the bindings of one service. That loads the classes of its messages, so a listener calls it only when the
-     * service is first used.
+     * Returns the bindings of one service. That loads the classes of its messages. The gRPC listener therefore calls it
+     * on the first use of a service, and HTTP calls it for all services on the first request that is not a probe.
      *
      * @param service one of {@link #SERVICES}
      */

@@ -377,8 +377,9 @@ final class StandbySession implements AutoCloseable {
      * Applies a partial checkpoint. What depends on the stuck partitions keeps its state from a <em>base</em>: the
      * overtaken checkpoint if its records have been copied by now, and otherwise the stored one.
      *
-     * <p>One overtaken checkpoint keeps waiting for this purpose. If long transactions overlap, a partition is stuck
-     * again soon after each advance. No recent checkpoint then completes, and the held groups would never advance.
+     * <p>A checkpoint is <em>overtaken</em> once a partial one that is at least as new has been stored. One overtaken
+     * checkpoint stays in {@link #pending} as the next base. Otherwise, long transactions that overlap would hold the
+     * dependent groups forever, because the partition is stuck again before any newer checkpoint completes.
      *
      * @param replaced a view of {@link #pending}, up to the checkpoint from which the partial one is made
      */

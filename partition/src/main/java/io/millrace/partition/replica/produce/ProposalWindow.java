@@ -5,7 +5,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * The limit on a partition's proposals in flight. It allows one proposal for each 0.5 ms of the fastest recent commit.
- * Between distant brokers, a request therefore does not wait for another round trip before its own. Not thread-safe.
+ * Between distant brokers, a request therefore need not wait for the previous proposal to commit. The limit is at least
+ * the configured minimum, and otherwise at most 32. Not thread-safe.
  *
  * <p>A commit is recent if it belongs to one of the last few <em>bursts</em>. A burst ends when no proposal is in
  * flight. Its first proposal has waited for no other one, so queueing cannot enlarge the window, and an overloaded
@@ -13,7 +14,7 @@ import java.util.concurrent.TimeUnit;
  * has failed, the window grows after a few bursts.
  */
 final class ProposalWindow {
-    /** The first commits are slow for other reasons. */
+    /** The window keeps its minimum for this many commits, because the first ones are slow even with near brokers. */
     static final int COMMITS_TO_MEASURE = 64;
 
     static final int RECENT_BURSTS = 6;
