@@ -81,7 +81,7 @@ class CliWithBrokersTest {
         assertThatThrownBy(() -> client.call(
                         AdminServiceGrpc.getUpgradeFeaturesMethod(),
                         UpgradeFeaturesRequest.newBuilder().setFeatureLevel(7).build()))
-                .hasMessageContaining("broker 1 supports levels 4 to 6");
+                .hasMessageContaining("broker 1 supports levels 5 to 6");
     }
 
     @Test
