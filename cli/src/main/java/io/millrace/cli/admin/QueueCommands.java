@@ -127,7 +127,10 @@ public final class QueueCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            var request = DescribeShareGroupRequest.newBuilder().setGroup(name).build();
+            var request = DescribeShareGroupRequest.newBuilder()
+                    .setGroup(name)
+                    .setIncludeOldestAge(json)
+                    .build();
             ShareGroupDescription group = client.call(QueueServiceGrpc.getDescribeShareGroupMethod(), request);
             console.print(json ? Json.line(group) : text(group));
         }

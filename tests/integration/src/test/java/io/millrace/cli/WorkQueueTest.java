@@ -345,6 +345,7 @@ class WorkQueueTest {
                 .containsPattern("OLDEST\n'big' +2 +0 .*\n\\(default\\) +1 +0 .*\n'\\?\\[2J\\?\\?' +1 +1 ")
                 .doesNotContain("Not scanned");
         JsonNode json = new ObjectMapper().readTree(cli("queue describe fair --json"));
+        assertThat(json.path("oldestAgeMillis").isNumber()).isTrue();
         assertThat(json.at("/levels/0").toString()).startsWith("{\"level\":9,\"backlog\":1,\"oldestAgeMillis\":");
         assertThat(json.at("/largestKeys/0").toString())
                 .startsWith("{\"key\":\"big\",\"backlog\":2,\"leased\":0,\"oldestAgeMillis\":");
