@@ -82,6 +82,7 @@ final class Attacker implements Closeable {
         out.writeBytes("127.0.0.1");
         out.writeInt(cluster.processes().replicationPort(AttackedCluster.IMPATIENT));
         out.writeInt(VICTIM);
+        out.writeByte(1); // the main connection
         RawConnection connection = replication(VICTIM);
         connection.write(ByteBuffer.allocate(Integer.BYTES + handshake.size() + more.length)
                 .putInt(handshake.size())

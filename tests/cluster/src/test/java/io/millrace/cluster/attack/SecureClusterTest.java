@@ -164,6 +164,7 @@ class SecureClusterTest {
                         .asText());
         LengthPrefixed.putString(handshake.putInt(1).putLong(4711), "127.0.0.1");
         handshake.putInt(cluster.replicationPort(1)).putInt(VICTIM);
+        handshake.put((byte) 1); // the main connection
         return ByteBuffer.allocate(2 * Integer.BYTES + handshake.position() + frame.position())
                 .putInt(handshake.position())
                 .put(handshake.flip())
