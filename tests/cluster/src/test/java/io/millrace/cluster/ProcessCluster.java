@@ -572,8 +572,20 @@ public final class ProcessCluster implements AutoCloseable {
     }
 
     public Optional<HttpResponse<String>> get(int id, String path) {
-        URI uri = URI.create((security.isPresent() ? "https://" : "http://") + http.get(id - 1) + path);
-        HttpRequest.Builder request = HttpRequest.newBuilder(uri).timeout(Duration.ofSeconds(5));
+        return send(id, path, HttpRequest.newBuilder().timeout(Duration.ofSeconds(5)));
+    }
+
+    /** Calls an action of the HTTP API, such as {@code create-user}. Returns empty if the broker does not respond. */
+    public Optional<HttpResponse<String>> post(int id, String action, Map<String, ?> fields) {
+        HttpRequest.Builder request = HttpRequest.newBuilder()
+                .timeout(Await.TIMEOUT)
+                .header("Content-Type", "application/json")
+                .POST(HttpRequest.BodyPublishers.ofString(JSON.valueToTree(fields).toString()));
+        return send(id, "/api/v1/actions/" + action, request);
+    }
+
+    private Optional<HttpResponse<String>> send(int id, String path, HttpRequest.Builder request) {
+        request.uri(URI.create((security.isPresent() ? "https://" : "http://") + http.get(id - 1) + path));
         security.ifPresent(files -> request.header("Authorization", ADMIN_AUTHORIZATION));
         try {
             return Optional.of(httpClient.send(request.build(), HttpResponse.BodyHandlers.ofString()));

@@ -1,9 +1,7 @@
 package io.millrace.cluster.upgrade;
 
-import static io.millrace.cluster.OperatorCalls.transferLeader;
 import static io.millrace.cluster.upgrade.UpgradedCluster.IDS;
 
-import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.queue.QueueConsumer;
@@ -129,13 +127,15 @@ final class RollingUpgrade {
     }
 
     private boolean tryToTransferLeadership(int id) {
-        try {
-            transferLeader(cluster.client, Load.topic(), 0, id);
-            return true;
-        } catch (MillraceException e) {
-            cluster.log("retrying: " + e.getMessage());
-            return false;
-        }
+        return cluster.brokers
+                .post(id, "transfer-leader", Map.of("topic", Load.topic(), "partition", 0, "brokerId", id))
+                .filter(response -> {
+                    if (response.statusCode() != 200) {
+                        cluster.log("retrying: " + response.body());
+                    }
+                    return response.statusCode() == 200;
+                })
+                .isPresent();
     }
 
     private void checkMixedCluster(int newBroker) throws Exception {

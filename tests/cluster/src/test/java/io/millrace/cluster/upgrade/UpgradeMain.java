@@ -6,7 +6,8 @@ import java.nio.file.Path;
  * The entry point of {@code .ci/upgrade}. Its arguments are the old checkout and a working directory.
  *
  * <p>The class path has the client library of the old build, as an application has during an upgrade. The scenario
- * and its workloads therefore cannot call newer methods, and use new features through the command line.
+ * and its workloads therefore can call only the methods that both releases have. For other operations, they use the
+ * command line or HTTP.
  */
 final class UpgradeMain {
     private UpgradeMain() {}

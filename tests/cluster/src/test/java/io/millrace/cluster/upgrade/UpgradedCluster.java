@@ -1,17 +1,12 @@
 package io.millrace.cluster.upgrade;
 
 import io.millrace.client.MillraceClient;
-import io.millrace.client.common.HostPort;
-import io.millrace.client.common.MillraceException;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.workload.LoadUser;
-import io.millrace.protocol.v1.ClusterServiceGrpc;
-import io.millrace.protocol.v1.GetHealthRequest;
 import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -75,24 +70,13 @@ final class UpgradedCluster {
     /** Waits for the condition that {@code cluster status} reports as OK. */
     void awaitHealthy() {
         IDS.forEach(brokers::awaitReady);
-        Await.until("no broker reports a health problem", () -> {
-            var registered = client.admin().describeCluster().brokers();
-            return registered.size() == IDS.size() && registered.stream().allMatch(each -> isHealthy(each.address()));
-        });
+        Await.until("no broker reports a health problem", () -> IDS.stream().allMatch(this::isHealthy));
     }
 
-    private boolean isHealthy(HostPort broker) {
-        try {
-            return client.call(
-                            broker,
-                            ClusterServiceGrpc.getGetHealthMethod(),
-                            GetHealthRequest.getDefaultInstance(),
-                            Duration.ofSeconds(4))
-                    .getProblemsList()
-                    .isEmpty();
-        } catch (MillraceException e) {
-            return false;
-        }
+    private boolean isHealthy(int id) {
+        return brokers.page(id, "/api/v1/health")
+                .filter(health -> health.required("problems").isEmpty())
+                .isPresent();
     }
 
     /** Runs a command of this build as the super user, and checks its exit code and a part of its output. */

@@ -12,6 +12,7 @@ import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /** The user of the producers and consumers in a secure run. It has rights only for their own resources. */
@@ -40,8 +41,13 @@ public final class LoadUser {
         }
         KafkaTransactions.STREAMS_TOPICS.forEach(
                 name -> rules.add(Acl.allow(user, Operation.ALL, Resource.topic(name))));
+        // Over HTTP, because the upgrade test has the client of 3.0.0, in which createUser has another signature.
+        var created = cluster.post(1, "create-user", Map.of("name", NAME, "password", PASSWORD))
+                .orElseThrow();
+        if (created.statusCode() != 200) {
+            throw new IllegalStateException("cannot create the user " + NAME + ": " + created.body());
+        }
         try (MillraceClient admin = cluster.client()) {
-            admin.security().createUser(NAME, PASSWORD);
             admin.security().createAcls(rules);
         }
         for (String address : cluster.addresses()) {
