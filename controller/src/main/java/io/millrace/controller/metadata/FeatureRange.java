@@ -13,6 +13,9 @@ public record FeatureRange(int min, int max) {
     /** The level from which a share group can lease several messages of one key together. */
     public static final int KEY_RUNS_LEVEL = 6;
 
+    /** The level of the settings and operations that the SQS protocol needs, such as leases with their own duration. */
+    public static final int QUEUE_OPERATIONS_LEVEL = 6;
+
     /** The levels that this build supports. */
     public static final FeatureRange SUPPORTED = new FeatureRange(5, 6);
 
