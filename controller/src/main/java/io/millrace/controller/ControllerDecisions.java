@@ -191,6 +191,7 @@ final class ControllerDecisions {
         NavigableMap<String, String> settings = TopicSetting.CATALOG.canonical(request.settings());
         try {
             TopicSetting.CATALOG.checkNewValues(Map.of(), settings);
+            TopicSetting.checkFeatureLevel(settings, metadata.featureLevel());
             tieringRules(metadata, live)
                     .checkCreate(metadata.inheritedSettings().applyTo(request.name(), settings));
         } catch (IllegalArgumentException e) {
@@ -305,6 +306,7 @@ final class ControllerDecisions {
                     topic.settings(),
                     request.edits().addTo(request.settings(), topic.effectiveSettings()),
                     request.reset());
+            TopicSetting.checkFeatureLevel(settings, metadata.featureLevel());
             tieringRules(metadata, live)
                     .checkAlter(topic, metadata.inheritedSettings().applyTo(topic.name(), settings));
         } catch (IllegalArgumentException e) {

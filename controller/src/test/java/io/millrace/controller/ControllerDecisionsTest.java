@@ -105,6 +105,26 @@ class ControllerDecisionsTest {
         assertThat(((MetadataCommand.CreateTopic) decided.command()).settings()).isEqualTo(given);
     }
 
+    @ParameterizedTest
+    @ValueSource(ints = {5, 6})
+    void topicSettingIsRefusedBelowItsFeatureLevel(int level) {
+        Map<String, String> settings = Map.of("deduplication.header", "ce_id");
+        ClusterMetadata metadata = apply(
+                apply(cluster(Set.of(1)), new MetadataCommand.BootstrapFeatureLevel(1, level, broker(1))),
+                Samples.createTopic(1, "old", 1, List.of(List.of(1))));
+
+        for (ControllerCommand.Request request : List.<ControllerCommand.Request>of(
+                TestCommands.createTopic("new", 1, 1, List.of(), settings, 1, REPLY_TO),
+                TestCommands.alterTopic("old", settings, List.of(), 0, List.of(), 1, REPLY_TO))) {
+            ControllerResult result = decisions.decide(request, metadata, live(1), () -> ReplicaWeights.UNIFORM);
+            if (level == 6) {
+                assertThat(result).isInstanceOf(ControllerResult.Submit.class);
+            } else {
+                assertThat(replyOf(result).toString()).contains("deduplication.header needs feature level 6");
+            }
+        }
+    }
+
     @Test
     void firstTieredTopicIsRefusedIfItCouldStopTwoBrokers() {
         ClusterMetadata metadata =

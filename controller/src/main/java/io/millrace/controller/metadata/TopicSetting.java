@@ -17,6 +17,7 @@ import io.millrace.controller.setting.SettingType;
 import io.millrace.controller.setting.TextType;
 import io.millrace.protocol.record.CompressionTypes;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -28,6 +29,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TopicSetting {
     private static final List<Setting<?>> DEFINED = new ArrayList<>();
+
+    /** The feature levels of the settings that an older release does not know, by name. */
+    private static final Map<String, Integer> FEATURE_LEVELS = new HashMap<>();
 
     public static final Setting<List<String>> CLEANUP_POLICY = define(
             "cleanup.policy",
@@ -158,6 +162,12 @@ public final class TopicSetting {
             ints(1, 1_000_000),
             null,
             "The maximum number of records in the deduplication window.");
+    public static final Setting<String> DEDUPLICATION_HEADER = defineSince(
+            FeatureRange.QUEUE_OPERATIONS_LEVEL,
+            "deduplication.header",
+            TextType.of(SettingType.Kind.STRING, "the name of a header", text -> Optional.of(text)
+                    .filter(name -> !name.isEmpty())),
+            "The header whose value identifies a record for deduplication, instead of the key and the value.");
 
     public static final Setting<String> KEY_SCHEMA_VALIDATION = define(
             "key.schema.validation",
@@ -321,6 +331,32 @@ public final class TopicSetting {
     static boolean isEnabled(Setting<Boolean> setting, Map<String, String> overrides) {
         String text = overrides.get(setting.name());
         return text != null && CATALOG.canonical(setting.name(), text).equals("true");
+    }
+
+    /**
+     * Checks that every broker that may run at a feature level knows these settings. A broker cannot parse the settings
+     * of a topic that has an unknown one.
+     *
+     * @throws IllegalArgumentException if a setting needs a higher level; the message is meant for the user
+     */
+    public static void checkFeatureLevel(Map<String, String> overrides, int featureLevel) {
+        for (String name : overrides.keySet()) {
+            int needed = FEATURE_LEVELS.getOrDefault(name, featureLevel);
+            if (featureLevel < needed) {
+                throw new IllegalArgumentException(
+                        name + " needs feature level " + needed + ", but the cluster has" + " level " + featureLevel
+                                + ". Upgrade all brokers, then run 'millrace cluster features upgrade'");
+            }
+        }
+    }
+
+    /**
+     * Defines a setting that is refused below a feature level. It has no default, so that it is described only where it
+     * is set. Tools write described values back, which would fail below that level.
+     */
+    private static <T> Setting<T> defineSince(int featureLevel, String name, SettingType<T> type, String description) {
+        FEATURE_LEVELS.put(name, featureLevel);
+        return define(name, null, type, null, description);
     }
 
     private static <T> Setting<T> define(
