@@ -5,9 +5,12 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import io.millrace.broker.SingleBrokerTestBase;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.ErrorReason;
+import io.millrace.protocol.v1.Header;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResponse;
 import io.millrace.protocol.v1.ProduceResult;
@@ -84,6 +87,38 @@ class DeduplicatedTopicTest extends SingleBrokerTestBase {
         assertThat(messages.produce(records(topic, 0, plain, timed, empty, keyed, keyIsValue))
                         .getDuplicatesList())
                 .containsExactly(duplicate(1, 0));
+    }
+
+    @Test
+    void onlyTheNamedHeaderIdentifiesDuplicates() {
+        String topic = newTopicWith(Map.of("deduplication.header", "ce_id", "deduplication.window.ms", "3600000"));
+        messages.produce(records(topic, 0, value("a"), withId("1", "a"), withId("", "a")));
+        ProduceResponse response = messages.produce(
+                records(topic, 0, value("a"), withId("1", "changed"), withId("2", "a"), withId("", "a"), value("a")));
+
+        assertThat(response.getDuplicatesList()).containsExactly(duplicate(1, 1));
+        assertThat(response.getResults(1).getWritten().getOffset()).isEqualTo(1);
+        assertThat(valuesIn(topic)).hasSize(7).containsOnly("a");
+    }
+
+    @Test
+    void retryWithoutAKeyReachesThePartitionOfItsId() {
+        String topic = newTopic(3);
+        admin.alterTopic(AlterTopicRequest.newBuilder()
+                .setName(topic)
+                .putSettings("deduplication.header", "ce_id")
+                .build());
+        ProduceRequest request =
+                records(topic, 0, withId("1", "a")).toBuilder().clearPartition().build();
+
+        assertThat(IntStream.range(0, 3).map(i -> messages.produce(request).getPartition()))
+                .containsOnly(KeyPartitioner.forKey(Bytes.utf8("1"), 3));
+    }
+
+    private static Record withId(String id, String value) {
+        return value(value).toBuilder()
+                .addHeaders(Header.newBuilder().setKey("ce_id").setValue(utf8(id)))
+                .build();
     }
 
     @Test

@@ -96,6 +96,8 @@ public final class TopicCommands implements Runnable {
             deduplication.window.ms          off*      Skip a record whose key and value
                                                        were written within this time
             deduplication.window.records     off*      The same, within this many records
+            deduplication.header                       Compare only this header, such as
+                                                       ce_id. Turns deduplication on
             key.schema.validation            none      Check keys: none, id, payload
             value.schema.validation          none      Check values: none, id, payload
             schema.validation.subjects       topic     Accept schemas of the topic's own

@@ -11,9 +11,9 @@ import io.millrace.protocol.FlushPolicy;
  * @param timestampMillis the record's timestamp in milliseconds since the Unix epoch; the time of the send if the
  *     record had none
  * @param flushPolicy the topic's flush policy, which determines how durable the record was when it was acknowledged
- * @param duplicate whether the record was skipped because the topic deduplicates by content
- *     ({@code deduplication.window.ms}) and already had a record with the same key and value; {@code offset} then
- *     refers to that record
+ * @param duplicate whether the record was skipped because the topic deduplicates ({@code deduplication.window.ms})
+ *     and the partition already had a record with the same key and value, or with the same value of the topic's
+ *     {@code deduplication.header}; {@code offset} then refers to that record
  */
 public record RecordMetadata(
         String topic,

@@ -155,7 +155,7 @@ public final class TopicSetting {
             null,
             longs(1, 604_800_000).orOff(),
             OFF,
-            "A record is skipped if one with the same key and value was written within this time.");
+            "A record is skipped if one with the same content or id was written within this time.");
     public static final Setting<Integer> DEDUPLICATION_WINDOW_RECORDS = define(
             "deduplication.window.records",
             null,

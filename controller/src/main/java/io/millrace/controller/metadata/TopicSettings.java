@@ -4,6 +4,7 @@ import static io.millrace.controller.metadata.TopicSetting.CLEANUP_POLICY;
 import static io.millrace.controller.metadata.TopicSetting.COMPRESSION_THRESHOLD_BYTES;
 import static io.millrace.controller.metadata.TopicSetting.COMPRESSION_TYPE;
 import static io.millrace.controller.metadata.TopicSetting.COMPRESSION_TYPES;
+import static io.millrace.controller.metadata.TopicSetting.DEDUPLICATION_HEADER;
 import static io.millrace.controller.metadata.TopicSetting.DEDUPLICATION_WINDOW_MS;
 import static io.millrace.controller.metadata.TopicSetting.DEDUPLICATION_WINDOW_RECORDS;
 import static io.millrace.controller.metadata.TopicSetting.FLUSH_INTERVAL_MS;
@@ -55,8 +56,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TopicSettings {
     /**
-     * The content deduplication window. A record is dropped if one with the same key and value is among the partition's
-     * records of the last {@code windowMillis}, limited to the latest {@code windowRecords}.
+     * The deduplication window. A record is dropped if one with the same key and value, or with the same value of
+     * {@link #deduplicationHeader}, is among the partition's records of the last {@code windowMillis}, limited to the
+     * latest {@code windowRecords}.
      */
     public record Deduplication(long windowMillis, int windowRecords) {}
 
@@ -151,7 +153,9 @@ public final class TopicSettings {
         }
         if (OFF.equals(set.get(DEDUPLICATION_WINDOW_MS.name()))) {
             after.remove(DEDUPLICATION_WINDOW_RECORDS.name());
-        } else if (set.containsKey(DEDUPLICATION_WINDOW_RECORDS.name())) {
+            after.remove(DEDUPLICATION_HEADER.name());
+        } else if (set.containsKey(DEDUPLICATION_WINDOW_RECORDS.name())
+                || set.containsKey(DEDUPLICATION_HEADER.name())) {
             after.remove(DEDUPLICATION_WINDOW_MS.name(), OFF);
         }
         after.putAll(set);
@@ -181,18 +185,22 @@ public final class TopicSettings {
                     + ", but compression.types allows only " + compression() + ". Change one of the two settings");
         }
         boolean isTurnedOff = values.isSet(DEDUPLICATION_WINDOW_MS) && values.isDefault(DEDUPLICATION_WINDOW_MS);
-        if (isTurnedOff && values.isSet(DEDUPLICATION_WINDOW_RECORDS)) {
-            throw new IllegalArgumentException("deduplication.window.records cannot be set while"
-                    + " deduplication.window.ms is off. Remove one of the two settings");
+        for (Setting<?> setting : List.of(DEDUPLICATION_WINDOW_RECORDS, DEDUPLICATION_HEADER)) {
+            if (isTurnedOff && values.isSet(setting)) {
+                throw new IllegalArgumentException(setting.name() + " cannot be set while"
+                        + " deduplication.window.ms is off. Remove one of the two settings");
+            }
         }
         if (isCompacted() && isTiered()) {
             throw new IllegalArgumentException("remote.storage.enable=true cannot be combined with cleanup.policy"
                     + " compact, because uploaded records are never compacted. Use cleanup.policy delete");
         }
-        if (isCompacted() && deduplication().isPresent()) {
+        if (isCompacted()
+                && deduplication().isPresent()
+                && deduplicationHeader().isEmpty()) {
             throw new IllegalArgumentException("cleanup.policy compact cannot be combined with content deduplication,"
                     + " which would skip a write that restores a key's earlier value."
-                    + " Set deduplication.window.ms to off");
+                    + " Set deduplication.window.ms to off, or identify records with deduplication.header");
         }
         if (number(MIN_COMPACTION_LAG_MS) > number(MAX_COMPACTION_LAG_MS)) {
             throw new IllegalArgumentException("min.compaction.lag.ms is " + values.text(MIN_COMPACTION_LAG_MS)
@@ -335,14 +343,21 @@ public final class TopicSettings {
                 : Compression.NONE;
     }
 
-    /** Returns the content deduplication window, or empty if it is off. */
+    /** Returns the deduplication window, or empty if it is off. */
     public Optional<Deduplication> deduplication() {
-        if (values.isDefault(DEDUPLICATION_WINDOW_MS) && values.isDefault(DEDUPLICATION_WINDOW_RECORDS)) {
+        if (values.isDefault(DEDUPLICATION_WINDOW_MS)
+                && values.isDefault(DEDUPLICATION_WINDOW_RECORDS)
+                && !values.isSet(DEDUPLICATION_HEADER)) {
             return Optional.empty();
         }
         long millis = values.get(DEDUPLICATION_WINDOW_MS).orElse(DEFAULT_DEDUPLICATION_MILLIS);
         long records = override(DEDUPLICATION_WINDOW_RECORDS).orElse(DEFAULT_DEDUPLICATION_RECORDS);
         return Optional.of(new Deduplication(millis, (int) records));
+    }
+
+    /** Returns the header that identifies a record for deduplication, or empty if the topic names none. */
+    public Optional<String> deduplicationHeader() {
+        return values.isSet(DEDUPLICATION_HEADER) ? Optional.of(values.get(DEDUPLICATION_HEADER)) : Optional.empty();
     }
 
     // Values

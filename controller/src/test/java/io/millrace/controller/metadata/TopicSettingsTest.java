@@ -64,6 +64,34 @@ class TopicSettingsTest {
     }
 
     @Test
+    void deduplicationHeaderTurnsDeduplicationOnAndOffRemovesIt() {
+        Map<String, String> header = Map.of("deduplication.header", "ce_id");
+        Map<String, String> off = Map.of("deduplication.window.ms", "off");
+
+        assertThat(TopicSettings.of(header).deduplication())
+                .contains(new TopicSettings.Deduplication(120_000, 100_000));
+        assertThat(TopicSettings.of(header).deduplicationHeader()).contains("ce_id");
+        assertThat(TopicSettings.altered(off, header, List.of())).isEqualTo(header);
+        assertThat(TopicSettings.altered(header, off, List.of())).isEqualTo(off);
+        assertThatThrownBy(
+                        () -> TopicSettings.of(Map.of("deduplication.header", "id", "deduplication.window.ms", "off")))
+                .hasMessageContaining("deduplication.header cannot be set while");
+        assertThatThrownBy(() -> TopicSettings.of(Map.of("deduplication.header", " ")))
+                .hasMessageContaining("must be the name of a header");
+    }
+
+    @Test
+    void compactedTopicCanDeduplicateOnlyByHeader() {
+        Map<String, String> settings = TopicSettings.altered(
+                Map.of("cleanup.policy", "compact"),
+                Map.of("deduplication.header", "ce_id", "deduplication.window.ms", "300000"),
+                List.of());
+
+        assertThatThrownBy(() -> TopicSettings.altered(settings, Map.of(), List.of("deduplication.header")))
+                .hasMessageContaining("cannot be combined with content deduplication");
+    }
+
+    @Test
     void timestampsMayBeAnHourAheadByDefault() {
         assertThat(TopicSettings.DEFAULT.timestampAheadMillisMax()).isEqualTo(3_600_000);
         TopicSettings any = TopicSettings.of(Map.of("message.timestamp.after.max.ms", "unlimited"));

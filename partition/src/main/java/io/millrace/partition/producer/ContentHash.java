@@ -1,8 +1,8 @@
 package io.millrace.partition.producer;
 
 /**
- * A hash of a record's key, value and event type. It has 128 bits of a cryptographic hash, so that collisions can
- * neither occur by accident nor be constructed.
+ * A hash of a record's key, value and event type, or of the header that identifies it. It has 128 bits of a
+ * cryptographic hash, so that records do not collide by accident, and no record can be made to match a given one.
  */
 public record ContentHash(long high, long low) implements Comparable<ContentHash> {
     /** The placeholder for a record that is not deduplicated. It matches no record. */

@@ -23,6 +23,10 @@ import java.util.UUID;
  * ring   [ a ] [ b ] [ c ] [ a ] [ d ]       32 bytes per record, at most tripled by spare capacity
  *          ▲_________________│ older
  * </pre>
+ *
+ * <p>If a header identifies the records, the window is <em>sparse</em>: it holds only the records that have a hash, and
+ * stores the offset of each. The ring is therefore indexed by <em>position</em>. That is a record's offset in a dense
+ * window, and a local counter in a sparse one.
  */
 final class DedupWindow {
     /** A placeholder that is in no chain and so never matches. */
@@ -43,13 +47,20 @@ final class DedupWindow {
      */
     private static final int RECORD_HEAP_BYTES = 2 * 48;
 
+    /** Like {@link #RECORD_HEAP_BYTES}, with 8 more bytes for the offset. */
+    private static final int SPARSE_RECORD_HEAP_BYTES = 2 * 60;
+
     /** The heap of a record that is not in the log yet: its hash, its entry in a map, and its part of the digest. */
     static final int PROPOSED_HEAP_BYTES = 128;
 
-    /** The next offset and the time after the entry at {@code index}, and the offset before which it evicts records. */
+    /** The next position and the time after the entry at {@code index}, and the offset before which it evicts. */
     private record Mark(long index, long end, long millis, long evictionOffset) {}
 
     private final DedupBounds bounds;
+    private final boolean isSparse;
+    /** The offset of each record. Empty unless the window is sparse. */
+    private long[] offsets;
+
     private long[] high;
     private long[] low;
     private long[] millis;
@@ -67,7 +78,13 @@ final class DedupWindow {
     private final Map<ContentHash, Long> proposed = new HashMap<>();
 
     DedupWindow(DedupBounds bounds) {
+        this(bounds, bounds.header().isPresent());
+    }
+
+    private DedupWindow(DedupBounds bounds, boolean isSparse) {
         this.bounds = bounds;
+        this.isSparse = isSparse;
+        this.offsets = new long[isSparse ? CAPACITY_MIN : 0];
         this.high = new long[CAPACITY_MIN];
         this.low = new long[CAPACITY_MIN];
         this.millis = new long[CAPACITY_MIN];
@@ -82,14 +99,20 @@ final class DedupWindow {
      * @param nowMillis the time of the proposal
      */
     OptionalLong find(ContentHash hash, long nextOffset, long nowMillis) {
-        OptionalLong found = latest(hash);
-        if (found.isEmpty() || nextOffset - found.getAsLong() > bounds.records()) {
+        Long proposedAt = proposed.get(hash);
+        if (proposedAt != null) {
+            // The proposed records of a sparse window have no position yet, so they do not count toward its size.
+            return isSparse || nextOffset - proposedAt <= bounds.records()
+                    ? OptionalLong.of(proposedAt)
+                    : OptionalLong.empty();
+        }
+        OptionalLong found = latestPosition(hash);
+        if (found.isEmpty() || (isSparse ? end : nextOffset) - found.getAsLong() > bounds.records()) {
             return OptionalLong.empty();
         }
-        boolean isProposed = found.getAsLong() >= end;
         // A record stamped far in the future is also outside the window, because the clock was wrong then.
-        return isProposed || Math.abs(nowMillis - millis[slot(found.getAsLong())]) <= bounds.millis()
-                ? found
+        return Math.abs(nowMillis - millis[slot(found.getAsLong())]) <= bounds.millis()
+                ? OptionalLong.of(offsetOf(found.getAsLong()))
                 : OptionalLong.empty();
     }
 
@@ -99,9 +122,14 @@ final class DedupWindow {
         if (proposedAt != null) {
             return OptionalLong.of(proposedAt);
         }
+        OptionalLong found = latestPosition(hash);
+        return found.isPresent() ? OptionalLong.of(offsetOf(found.getAsLong())) : found;
+    }
+
+    private OptionalLong latestPosition(ContentHash hash) {
         for (int slot = buckets[bucket(hash)]; slot != NONE; slot = older[slot - 1]) {
             if (high[slot - 1] == hash.high() && low[slot - 1] == hash.low()) {
-                return OptionalLong.of(offsetAt(slot - 1));
+                return OptionalLong.of(positionAt(slot - 1));
             }
         }
         return OptionalLong.empty();
@@ -109,7 +137,9 @@ final class DedupWindow {
 
     /** Records a proposed record and the offset it gets if it reaches the log. */
     void propose(ContentHash hash, long offset) {
-        proposed.put(hash, offset);
+        if (!hash.equals(UNKNOWN)) {
+            proposed.put(hash, offset);
+        }
     }
 
     void abandonProposed() {
@@ -118,26 +148,31 @@ final class DedupWindow {
 
     /** Applies an uncommitted entry. An entry without hashes only advances the time. */
     void onAppended(long index, long atMillis, long baseOffset, List<ContentHash> hashes) {
-        if (!hashes.isEmpty() && first == end) {
-            first = baseOffset;
-            end = baseOffset;
-            committedEnd = baseOffset;
-        }
-        if (!hashes.isEmpty()) {
+        if (!hashes.isEmpty() && !isSparse) {
+            if (first == end) {
+                first = baseOffset;
+                end = baseOffset;
+                committedEnd = baseOffset;
+            }
             requireEnd(baseOffset);
         }
+        long offset = baseOffset;
         for (ContentHash hash : hashes) {
-            proposed.remove(hash, end);
-            add(hash, atMillis);
+            proposed.remove(hash, offset);
+            add(hash, offset++, atMillis);
         }
         mark(index, atMillis);
     }
 
-    /** Applies an entry whose records have no hashes. They count toward the window size but never match. */
+    /** Applies an entry whose records have no hashes. They never match, and count only in a dense window. */
     void onAppendedUnhashed(long index, long baseOffset, int count) {
         long atMillis = 0;
         while (count == 0 && first < end) { // The ring cannot span the gaps of an import, so it starts again.
             removeEarliest();
+        }
+        if (isSparse) {
+            mark(index, atMillis);
+            return;
         }
         if (first == end) {
             first = baseOffset + count;
@@ -146,7 +181,7 @@ final class DedupWindow {
             requireEnd(baseOffset);
             atMillis = millis[slot(end - 1)]; // their time is unknown too, so reuse the previous one
             for (int i = 0; i < count; i++) {
-                add(UNKNOWN, atMillis);
+                add(UNKNOWN, baseOffset + i, atMillis);
             }
         }
         mark(index, atMillis);
@@ -164,12 +199,30 @@ final class DedupWindow {
 
     /** Returns an estimate of the heap that the records take. */
     long heapBytes() {
-        return (long) RECORD_HEAP_BYTES * size() + (long) PROPOSED_HEAP_BYTES * proposed.size();
+        return recordHeapBytes() * size() + (long) PROPOSED_HEAP_BYTES * proposed.size();
     }
 
     /** Returns the part of {@link #heapBytes} that an eviction at this offset would free. */
     long evictableBytes(long offset) {
-        return RECORD_HEAP_BYTES * Math.max(0, Math.min(offset, end) - first);
+        long from = first;
+        long to = end;
+        while (from < to) { // a binary search for the first record that stays
+            long middle = from + (to - from) / 2;
+            if (offsetOf(middle) < offset) {
+                from = middle + 1;
+            } else {
+                to = middle;
+            }
+        }
+        return recordHeapBytes() * (from - first);
+    }
+
+    private long recordHeapBytes() {
+        return isSparse ? SPARSE_RECORD_HEAP_BYTES : RECORD_HEAP_BYTES;
+    }
+
+    boolean isSparse() {
+        return isSparse;
     }
 
     boolean isFull() {
@@ -208,7 +261,7 @@ final class DedupWindow {
     }
 
     private boolean isTooOld(Mark now) {
-        return first < now.evictionOffset()
+        return offsetOf(first) < now.evictionOffset()
                 || now.end() - first > bounds.records()
                 || now.millis() - millis[slot(first)] > bounds.millis();
     }
@@ -219,7 +272,8 @@ final class DedupWindow {
 
     /** Returns a copy as of the last committed entry. */
     DedupWindow committedCopy() {
-        DedupWindow copy = new DedupWindow(bounds);
+        DedupWindow copy = new DedupWindow(bounds, isSparse);
+        copy.offsets = offsets.clone();
         copy.high = high.clone();
         copy.low = low.clone();
         copy.millis = millis.clone();
@@ -233,27 +287,36 @@ final class DedupWindow {
     }
 
     int sizeInBytes() {
-        return DedupBounds.BYTES + 8 + 4 + RECORD_BYTES * size();
+        return DedupBounds.BYTES + 4 + RECORD_BYTES * size() + 8 * (isSparse ? size() : 1);
     }
 
     void writeTo(ByteWriter to) {
         bounds.writeTo(to);
-        to.put(size() == 0 ? 0 : first, 8); // normalized, because an empty window's start depends on past truncations
+        if (!isSparse) {
+            to.put(size() == 0 ? 0 : first, 8); // An empty window's start depends on past truncations.
+        }
         to.put(size(), 4);
-        for (long offset = first; offset < end; offset++) {
-            to.put(high[slot(offset)], 8);
-            to.put(low[slot(offset)], 8);
-            to.put(millis[slot(offset)], 8);
+        for (long position = first; position < end; position++) {
+            to.put(high[slot(position)], 8);
+            to.put(low[slot(position)], 8);
+            if (isSparse) {
+                to.put(offsetOf(position), 8);
+            }
+            to.put(millis[slot(position)], 8);
         }
     }
 
-    /** Reads the window data that follows the bounds. */
-    static DedupWindow readFrom(ByteReader from, DedupBounds bounds) {
-        DedupWindow window = new DedupWindow(bounds);
-        window.first = from.get(8);
-        window.end = window.first;
+    /** Reads the window data that follows the bounds. The result is sparse if the data is, or if the bounds ask for it. */
+    static DedupWindow readFrom(ByteReader from, DedupBounds bounds, boolean isStoredSparse) {
+        DedupWindow window =
+                new DedupWindow(bounds, isStoredSparse || bounds.header().isPresent());
+        long nextOffset = isStoredSparse ? 0 : from.get(8);
+        window.first = nextOffset;
+        window.end = nextOffset;
         for (long remaining = from.count(RECORD_BYTES); remaining > 0; remaining--) {
-            window.add(new ContentHash(from.get(8), from.get(8)), from.get(8));
+            ContentHash hash = new ContentHash(from.get(8), from.get(8));
+            long offset = isStoredSparse ? from.get(8) : nextOffset++;
+            window.add(hash, offset, from.get(8));
         }
         window.committedEnd = window.end;
         return window;
@@ -261,7 +324,10 @@ final class DedupWindow {
 
     // Ring buffer
 
-    private void add(ContentHash hash, long atMillis) {
+    private void add(ContentHash hash, long offset, long atMillis) {
+        if (isSparse && hash.equals(UNKNOWN)) {
+            return;
+        }
         if (size() == high.length) {
             resize(Math.multiplyExact(2, high.length));
         }
@@ -269,6 +335,9 @@ final class DedupWindow {
         high[slot] = hash.high();
         low[slot] = hash.low();
         millis[slot] = atMillis;
+        if (isSparse) {
+            offsets[slot] = offset;
+        }
         chain(slot);
     }
 
@@ -313,7 +382,8 @@ final class DedupWindow {
     }
 
     private void resize(int capacity) {
-        DedupWindow resized = new DedupWindow(bounds);
+        DedupWindow resized = new DedupWindow(bounds, isSparse);
+        resized.offsets = new long[isSparse ? capacity : 0];
         resized.high = new long[capacity];
         resized.low = new long[capacity];
         resized.millis = new long[capacity];
@@ -321,10 +391,11 @@ final class DedupWindow {
         resized.buckets = new int[capacity];
         resized.first = first;
         resized.end = first;
-        for (long offset = first; offset < end; offset++) {
-            int slot = slot(offset);
-            resized.add(new ContentHash(high[slot], low[slot]), millis[slot]);
+        for (long position = first; position < end; position++) {
+            int slot = slot(position);
+            resized.add(new ContentHash(high[slot], low[slot]), offsetOf(position), millis[slot]);
         }
+        offsets = resized.offsets;
         high = resized.high;
         low = resized.low;
         millis = resized.millis;
@@ -332,12 +403,16 @@ final class DedupWindow {
         buckets = resized.buckets;
     }
 
-    private int slot(long offset) {
-        return (int) (offset & (high.length - 1));
+    private int slot(long position) {
+        return (int) (position & (high.length - 1));
     }
 
-    /** Returns the offset stored in an occupied slot. */
-    private long offsetAt(int slot) {
+    private long offsetOf(long position) {
+        return isSparse ? offsets[slot(position)] : position;
+    }
+
+    /** Returns the position of the record in an occupied slot. */
+    private long positionAt(int slot) {
         return first + (slot - first & (high.length - 1));
     }
 

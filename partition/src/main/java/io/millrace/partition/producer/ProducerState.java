@@ -102,6 +102,12 @@ public final class ProducerState {
     /** The first byte of the seal. */
     private static final byte SEAL_MARKER = 20;
 
+    // The forms of a serialized window. Only a topic with deduplication.header, and so feature level 6, has a sparse
+    // one.
+    private static final int NO_WINDOW = 0;
+    private static final int DENSE_WINDOW = 1;
+    private static final int SPARSE_WINDOW = 2;
+
     private static final int LOG_START_BYTES = 1 + Long.BYTES;
 
     private final LogStartOffset logStart = new LogStartOffset();
@@ -142,7 +148,8 @@ public final class ProducerState {
      *
      * @param batch the batch header, if the producer is idempotent
      * @param recordCount the number of records in the request
-     * @param hashes the hashes of the records, in order; empty without content deduplication
+     * @param hashes the hashes of the records, in order; empty without content deduplication. A record with
+     *     {@link ContentHash#NONE} is never a duplicate.
      * @param nextOffset the offset for the first record that is written
      */
     public WriteVerdict propose(
@@ -220,7 +227,11 @@ public final class ProducerState {
         List<DuplicateRecord> duplicates = new ArrayList<>();
         long nextOwnOffset = original.baseOffset();
         for (int recordIndex = 0; recordIndex < hashes.size(); recordIndex++) {
-            long found = window.latest(hashes.get(recordIndex)).orElse(Long.MAX_VALUE);
+            ContentHash hash = hashes.get(recordIndex);
+            // A record without a hash was not a duplicate, so it has the batch's next offset.
+            long found = hash.equals(ContentHash.NONE)
+                    ? nextOwnOffset
+                    : window.latest(hash).orElse(Long.MAX_VALUE);
             if (found == nextOwnOffset && nextOwnOffset < original.baseOffset() + written) {
                 nextOwnOffset++;
             } else if (found < nextOwnOffset) {
@@ -492,9 +503,10 @@ public final class ProducerState {
      * never used, the result is just the producer table. Otherwise it is:
      *
      * <pre>
-     * version, 1 byte: 16 │ size, 4 │ {@link ProducerTable} │ has window, 1: 0 or 1
+     * version, 1 byte: 16 │ size, 4 │ {@link ProducerTable} │ window, 1: 0 none, 1 dense, 2 sparse
      * if it has a window: {@link DedupBounds}: milliseconds, 8 │ records, 4
-     *     first offset, 8 │ records, 4 │ per record: hash, 16 │ milliseconds, 8
+     *     dense: first offset, 8 │ records, 4 │ per record: hash, 16 │ milliseconds, 8
+     *     sparse: records, 4 │ per record: hash, 16 │ offset, 8 │ milliseconds, 8
      * size, 4; 0 if there is none │ term, 8 │ {@link Digest} whose records are not in the log yet
      * </pre>
      *
@@ -552,7 +564,7 @@ public final class ProducerState {
         to.put(VERSION, 1);
         to.put(table.length, 4);
         to.put(table);
-        to.put(window == null ? 0 : 1, 1);
+        to.put(window == null ? NO_WINDOW : window.isSparse() ? SPARSE_WINDOW : DENSE_WINDOW, 1);
         if (window != null) {
             window.writeTo(to);
         }
@@ -626,11 +638,15 @@ public final class ProducerState {
         ByteReader from = new ByteReader("producer state", bytes);
         from.requireVersion(VERSION);
         ProducerTable table = ProducerTable.fromBytes(from.bytes((int) from.get(4)));
-        boolean hasWindow = from.get(1) != 0;
+        long form = from.get(1);
         DedupWindow storedWindow = null;
-        if (hasWindow) {
+        if (form != NO_WINDOW) {
             DedupBounds storedBounds = DedupBounds.readFrom(from);
-            storedWindow = DedupWindow.readFrom(from, bounds.orElse(storedBounds));
+            storedWindow = DedupWindow.readFrom(from, bounds.orElse(storedBounds), form == SPARSE_WINDOW);
+        }
+        if (form == SPARSE_WINDOW
+                && bounds.filter(wanted -> wanted.header().isEmpty()).isPresent()) {
+            storedWindow = null; // A dense window also needs the records that have no hash.
         }
         DedupWindow window =
                 bounds.isEmpty() ? null : storedWindow == null ? new DedupWindow(bounds.get()) : storedWindow;

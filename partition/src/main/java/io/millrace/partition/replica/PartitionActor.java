@@ -176,7 +176,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 manifest,
                 new LoadMeter(supervisor::onUsed));
         WriteAdmission admission = new WriteAdmission(
-                spec.dedup().isPresent(),
+                spec.dedup(),
                 () -> latestSettings.get().producerExpiryMillis(),
                 producerState::loadedState,
                 context.wallClockMillis(),

@@ -23,12 +23,14 @@ import org.jspecify.annotations.Nullable;
  * Runs the {@link ReplicatedWriteSimulation} simulation with content deduplication, including leaders that fail between a digest
  * and its records. It checks that each content is in the log once, that each record has the offset reported to its
  * client, and that replicas with the same entries have the same state. A second property switches deduplication on and
- * off, at different times on different replicas.
+ * off, and between content and ids, at different times on different replicas. Some records have no id.
  */
 class ContentDeduplicationSimulationTest {
     private static final int STEPS = 400;
     private static final Optional<DedupBounds> EVERYTHING =
             Optional.of(new DedupBounds(Long.MAX_VALUE, Integer.MAX_VALUE));
+    private static final Optional<DedupBounds> EVERY_ID =
+            Optional.of(new DedupBounds(Long.MAX_VALUE, Integer.MAX_VALUE, Optional.of("id")));
 
     private static final WriteVerdict TOO_OLD =
             new WriteVerdict.Rejected(SequenceVerdict.DuplicateTooOld.DUPLICATE_TOO_OLD);
@@ -50,7 +52,7 @@ class ContentDeduplicationSimulationTest {
 
     @Property(tries = 300)
     void duplicateContentIsWrittenOnce(@ForAll long seed) {
-        Simulation simulation = new Simulation(new Random(seed), false);
+        Simulation simulation = new Simulation(new Random(seed), seed % 2 == 0 ? EVERYTHING : EVERY_ID, false);
         simulation.run(STEPS);
         Statistics.label("partial duplicates, retries of them, and leader changes occurred")
                 .collect(simulation.partialDuplicates > 2
@@ -61,7 +63,7 @@ class ContentDeduplicationSimulationTest {
 
     @Property(tries = 300)
     void contentIsWrittenOnceWhileDeduplicationIsToggled(@ForAll long seed) {
-        Simulation simulation = new Simulation(new Random(seed), true);
+        Simulation simulation = new Simulation(new Random(seed), EVERYTHING, true);
         simulation.run(STEPS);
         Statistics.label("leaders wrote with and without deduplication, and partial duplicates occurred")
                 .collect(simulation.partialDuplicates > 0 && simulation.writesWithoutDedup > 2)
@@ -79,8 +81,8 @@ class ContentDeduplicationSimulationTest {
         private int newest;
         private final boolean toggleDedup;
 
-        Simulation(Random random, boolean toggleDedup) {
-            super(random, EVERYTHING);
+        Simulation(Random random, Optional<DedupBounds> bounds, boolean toggleDedup) {
+            super(random, bounds);
             this.toggleDedup = toggleDedup;
         }
 
@@ -107,7 +109,8 @@ class ContentDeduplicationSimulationTest {
         @Override
         void send(Client client, Replica leader) {
             if (toggleDedup && random.nextInt(10) == 0) {
-                bounds = bounds.isEmpty() ? EVERYTHING : Optional.empty();
+                Optional<DedupBounds> on = random.nextBoolean() ? EVERYTHING : EVERY_ID;
+                bounds = bounds.isEmpty() || random.nextInt(4) == 0 ? on : Optional.empty();
             }
             List<ContentHash> records = unacknowledged.get(client.id);
             ProducerBatch batch = client.batch(records.size());
@@ -158,6 +161,8 @@ class ContentDeduplicationSimulationTest {
         private void propose(Client client, List<ContentHash> records, ProducerBatch batch, Append append) {
             Set<Integer> duplicateIndexes = new HashSet<>();
             append.duplicates().forEach(duplicate -> duplicateIndexes.add(duplicate.recordIndex()));
+            assertThat(duplicateIndexes)
+                    .noneMatch(recordIndex -> records.get(recordIndex).equals(ContentHash.NONE));
             partialDuplicates += duplicateIndexes.isEmpty() ? 0 : 1;
             List<ContentHash> written = new ArrayList<>();
             for (int recordIndex = 0; recordIndex < records.size(); recordIndex++) {
@@ -183,11 +188,11 @@ class ContentDeduplicationSimulationTest {
             }
         }
 
-        /** Returns one to four records, some of them new. */
+        /** Returns one to four records, some of them new, and some without an id. */
         private List<ContentHash> records() {
             newest += random.nextInt(3);
             return random.ints(1 + random.nextInt(4), Math.max(0, newest - 10), newest + 2)
-                    .mapToObj(i -> new ContentHash(i, i))
+                    .mapToObj(i -> i % 5 == 4 ? ContentHash.NONE : new ContentHash(i, i))
                     .toList();
         }
 
@@ -218,6 +223,7 @@ class ContentDeduplicationSimulationTest {
         void check() {
             for (Replica replica : replicas) {
                 assertThat(contentsOf(replica, replica.commitIndex, Part::deduplicated))
+                        .filteredOn(hash -> !hash.equals(ContentHash.NONE))
                         .doesNotHaveDuplicates();
                 for (Replica other : replicas) {
                     if (other != replica

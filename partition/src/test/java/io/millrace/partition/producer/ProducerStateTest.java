@@ -146,6 +146,43 @@ class ProducerStateTest {
     }
 
     @Example
+    void recordsWithoutAnIdTakeNoPlaceInTheWindow() {
+        Optional<DedupBounds> twoIds = Optional.of(new DedupBounds(1_000, 2, Optional.of("id")));
+        ProducerState ids = new ProducerState(twoIds);
+        List<ContentHash> first = List.of(ContentHash.NONE, contents("a").get(0), ContentHash.NONE, ContentHash.NONE);
+        ids.onAppended(new LogUpdate.DigestUpdate(1, 1, new Digest(now, 0, first, List.of())));
+        ids.onAppended(records(2, 0, 4));
+        ids.onAppended(records(3, 4, 1_000));
+        ids.onAppended(new LogUpdate.DigestUpdate(4, 1, new Digest(now, 1_004, contents("b"), List.of())));
+        ids.onAppended(records(5, 1_004, 1));
+        ids.onCommitted(5);
+        ids = ProducerState.fromBytes(ids.committedCopy().toBytes(), twoIds);
+
+        assertThat(ids.propose(Optional.empty(), 2, contents("ab"), 1_005, now, SequencePolicy.STRICT))
+                .isEqualTo(new AlreadyWritten(-1, false, List.of(at(0, 1), at(1, 1_004))));
+        assertThat(ids.evictableRetryBytes(1)).isZero();
+        assertThat(ids.evictableRetryBytes(1_004)).isEqualTo(120);
+        assertThat(ids.evictableRetryBytes(1_005)).isEqualTo(240);
+
+        // A third id displaces the first.
+        ids.onAppended(new LogUpdate.DigestUpdate(6, 1, new Digest(now, 1_005, contents("c"), List.of())));
+        ids.onAppended(records(7, 1_005, 1));
+        assertThat(ids.propose(Optional.empty(), 2, contents("ab"), 1_006, now, SequencePolicy.STRICT))
+                .isEqualTo(new Append(1_006, List.of(at(1, 1_004))));
+    }
+
+    @Example
+    void evictionFromAWindowOfIdsGoesByOffset() {
+        DedupWindow window = new DedupWindow(new DedupBounds(1_000, 100, Optional.of("id")));
+        window.onAppended(1, now, 500, contents("ab"));
+        window.onEviction(2, 501);
+        window.onCommitted(2);
+
+        assertThat(window.latest(contents("a").get(0))).isEmpty();
+        assertThat(window.latest(contents("b").get(0))).hasValue(501);
+    }
+
+    @Example
     void digestWithoutItsRecordsHasNoEffect() {
         state.onAppended(new LogUpdate.DigestUpdate(1, 1, new Digest(now, 0, contents("a"), List.of())));
         state.onCommitted(1);

@@ -364,7 +364,8 @@ class BackupTest {
 
     @Test
     void fullRestoreHasRoutesScheduledMessagesAndUsers() {
-        from.admin().createTopic("in", 1, 1, Map.of("deduplication.window.records", "10"));
+        from.admin()
+                .createTopic("in", 1, 1, Map.of("deduplication.window.records", "10", "deduplication.header", "id"));
         from.admin().createTopic("out", 1, 1);
         send(from, record("in", "a"));
         from.routes().create("copy", "in", "out", "");

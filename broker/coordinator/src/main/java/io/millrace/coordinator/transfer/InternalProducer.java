@@ -184,7 +184,9 @@ public final class InternalProducer {
             RecordBatch.at(bytes, 0).setLogAppendTime(now);
         }
         Payload batch = Payload.wrap(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size());
-        Payload hashes = settings.deduplication().isPresent() ? ContentHashes.of(batch, batchBytesMax) : Payload.EMPTY;
+        Payload hashes = settings.deduplication().isPresent()
+                ? ContentHashes.of(batch, settings.deduplicationHeader(), batchBytesMax)
+                : Payload.EMPTY;
         return new PartitionRequest.Produce(batch, count, hashes);
     }
 }

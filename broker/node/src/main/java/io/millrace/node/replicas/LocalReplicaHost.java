@@ -303,7 +303,8 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                 topic.minInSyncReplicas(id.partition(), topicSettings.minInSyncReplicas()),
                 topicSettings
                         .deduplication()
-                        .map(window -> new DedupBounds(window.windowMillis(), window.windowRecords())),
+                        .map(window -> new DedupBounds(
+                                window.windowMillis(), window.windowRecords(), topicSettings.deduplicationHeader())),
                 compaction(topicSettings),
                 new SegmentPolicy(topicSettings.segmentBytes(), topicSettings.number(TopicSetting.SEGMENT_MS)),
                 tiering.policyOf(id, topic, topicSettings, retention(topicSettings)),

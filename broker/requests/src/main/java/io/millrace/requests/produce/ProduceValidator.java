@@ -215,7 +215,8 @@ public final class ProduceValidator {
                 }
                 // Hash here, so that partition leaders need not decode records. max-decompressed-size does not limit a
                 // batch that this broker has compressed itself.
-                hashes = ContentHashes.of(batches, Math.max(decompressedBytesMax, requestBytesMax));
+                hashes = ContentHashes.of(
+                        batches, settings.deduplicationHeader(), Math.max(decompressedBytesMax, requestBytesMax));
             }
             produce = new PartitionRequest.Produce(batches, messages.recordCount(), hashes);
         }
@@ -232,7 +233,7 @@ public final class ProduceValidator {
             throw new RecordError.EmptyBatch().asException();
         }
         PartitionTarget target = topics.partition(
-                topic, request.hasPartition() ? request.getPartition() : choosePartition(topic, records));
+                topic, request.hasPartition() ? request.getPartition() : choosePartition(topic, settings, records));
         long now = wallClockMillis.getAsLong();
         RecordBatchBuilder builder = new RecordBatchBuilder(requestBytesMax);
         if (request.hasTransaction()) {
@@ -611,7 +612,7 @@ public final class ProduceValidator {
     }
 
     /** A conflict also fails a PARTIAL request, because none of its records is the invalid one. */
-    private int choosePartition(TopicMetadata topic, List<Record> records) {
+    private int choosePartition(TopicMetadata topic, TopicSettings settings, List<Record> records) {
         BatchPlacement placement = BatchPlacement.of(
                 records.stream().map(record -> partitionOfKey(topic, record)).toList());
         if (placement instanceof BatchPlacement.Conflict conflict) {
@@ -625,7 +626,16 @@ public final class ProduceValidator {
                                     + " or group the records by partition and set 'partition'")
                     .asException();
         }
-        return placement instanceof BatchPlacement.Fixed fixed ? fixed.partition() : nextRoundRobinPartition(topic);
+        if (placement instanceof BatchPlacement.Fixed fixed) {
+            return fixed.partition();
+        }
+        for (Record record : records) {
+            OptionalInt partition = RecordRules.partitionOfId(record, settings, topic.partitionCount());
+            if (partition.isPresent()) {
+                return partition.getAsInt();
+            }
+        }
+        return nextRoundRobinPartition(topic);
     }
 
     private static OptionalInt partitionOfKey(TopicMetadata topic, Record record) {

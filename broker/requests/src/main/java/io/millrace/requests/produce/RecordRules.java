@@ -1,11 +1,13 @@
 package io.millrace.requests.produce;
 
+import com.google.protobuf.ByteString;
 import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.setting.Setting;
 import io.millrace.errors.ApiError;
 import io.millrace.errors.RecordError;
 import io.millrace.errors.RequestError;
+import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
@@ -14,6 +16,7 @@ import io.millrace.protocol.v1.Record;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 
 /** The rules for the headers of records, and a topic's rules for keys and timestamps at the time of one request. */
 public final class RecordRules {
@@ -91,6 +94,23 @@ public final class RecordRules {
         } catch (IllegalArgumentException e) {
             throw new RequestError.InvalidRequest("records.headers", String.valueOf(e.getMessage())).asException();
         }
+    }
+
+    /**
+     * Returns the partition for a record without a key, if it has an id in the topic's deduplication.header. A retry
+     * must reach the partition of the original, because each partition has its own window.
+     */
+    public static OptionalInt partitionOfId(Record record, TopicSettings settings, int partitionCount) {
+        Optional<String> name = settings.deduplicationHeader();
+        ByteString id = ByteString.EMPTY;
+        for (int i = 0; name.isPresent() && i < record.getHeadersCount(); i++) {
+            if (record.getHeaders(i).getKey().equals(name.get())) {
+                id = record.getHeaders(i).getValue();
+            }
+        }
+        return id.isEmpty()
+                ? OptionalInt.empty()
+                : OptionalInt.of(KeyPartitioner.forKey(ByteStrings.toBytes(id), partitionCount));
     }
 
     /** Retention would keep such a record, and all later ones, until its timestamp expires (KIP-937). */

@@ -125,7 +125,10 @@ public final class ScheduleValidator {
             if (sizeBytes > bytesMax) {
                 throw new RecordError.MessageTooLarge("record " + valid.size(), sizeBytes, bytesMax).asException();
             }
-            int partition = key == null ? keylessPartition : KeyPartitioner.forKey(key, topic.partitionCount());
+            int partition = key == null
+                    ? RecordRules.partitionOfId(message.getRecord(), settings, topic.partitionCount())
+                            .orElse(keylessPartition)
+                    : KeyPartitioner.forKey(key, topic.partitionCount());
             if (message.hasPartition()) {
                 partition = topics.partition(topic, message.getPartition()).partition();
             }

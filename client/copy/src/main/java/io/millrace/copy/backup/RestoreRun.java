@@ -65,6 +65,10 @@ public final class RestoreRun {
             "deduplication.window.ms",
             "off");
 
+    /** The other settings that turn deduplication on. They are set after the import. */
+    private static final List<String> DEDUPLICATION_SETTINGS =
+            List.of("deduplication.window.records", "deduplication.header");
+
     /**
      * The settings whose saved values this cluster can refuse. {@code max.message.bytes} can be above this cluster's
      * limit, even if all records are small. {@code message.format.version} can be too long for a new value.
@@ -422,7 +426,7 @@ public final class RestoreRun {
     private void create(SavedTopic topic, int replicas) {
         Map<String, String> settings = overridesOf(topic);
         settings.putAll(IMPORT_SETTINGS);
-        settings.remove("deduplication.window.records");
+        settings.keySet().removeAll(DEDUPLICATION_SETTINGS);
         if (replicas < topic.replicationFactor()) {
             warn("topic " + topic.name() + " gets the replication factor " + replicas + " instead of "
                     + topic.replicationFactor());
@@ -516,7 +520,7 @@ public final class RestoreRun {
             }
         });
         Set<String> names = new HashSet<>(IMPORT_SETTINGS.keySet());
-        names.add("deduplication.window.records");
+        names.addAll(DEDUPLICATION_SETTINGS);
         if (!options.applyRetention()
                 && oldestMillis != Long.MAX_VALUE
                 && topic.settings().getOrDefault("cleanup.policy", "delete").contains("delete")) {

@@ -2,6 +2,7 @@ package io.millrace.partition.replica.produce;
 
 import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.partition.producer.ContentHash;
+import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.producer.Digest;
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.partition.producer.LogTime;
@@ -34,6 +35,7 @@ public final class WriteAdmission {
     private static final int LOG_TIMES_PER_EXPIRY = 24;
 
     private final boolean byContent;
+    private final Optional<String> idHeader;
     private final Supplier<ProducerState> producerState;
     private final LongSupplier wallClockMillis;
     private final ProducerMemory.Account memory;
@@ -54,14 +56,14 @@ public final class WriteAdmission {
     /**
      * Creates the admission check for one replica.
      *
-     * @param byContent whether records are deduplicated by content; if not, no digests are produced
+     * @param dedup the deduplication window; without one, no digests are produced
      * @param producerExpiryMillis the minimum time that producer state is retained; read on every use
      * @param producerState the producer state; read only once it is fully loaded
      * @param isInternal whether the topic is internal. Its writes are never refused for lack of memory, because those
      *     of a coordinator form a chain, in which a queued write must not fail alone.
      */
     public WriteAdmission(
-            boolean byContent,
+            Optional<DedupBounds> dedup,
             LongSupplier producerExpiryMillis,
             Supplier<ProducerState> producerState,
             LongSupplier wallClockMillis,
@@ -70,7 +72,8 @@ public final class WriteAdmission {
         this.memory = memory;
         this.isInternal = isInternal;
         this.producerExpiryMillis = producerExpiryMillis;
-        this.byContent = byContent;
+        this.byContent = dedup.isPresent();
+        this.idHeader = dedup.flatMap(DedupBounds::header);
         this.producerState = producerState;
         this.wallClockMillis = wallClockMillis;
     }
@@ -143,12 +146,8 @@ public final class WriteAdmission {
         return first.isControl() && !producerState.get().hasOpenTransaction(first.producerId());
     }
 
-    private static List<ContentHash> hashesOf(Produce request) {
-        return ContentHashes.read(
-                ContentHashes.matchesRecordCount(request.hashes(), request.recordCount())
-                        ? request.hashes()
-                        // the broker that received the request computed no hashes
-                        : ContentHashes.of(request.batches(), Integer.MAX_VALUE));
+    private List<ContentHash> hashesOf(Produce request) {
+        return ContentHashes.readOrCompute(request.hashes(), request.batches(), request.recordCount(), idHeader);
     }
 
     List<ProducerDescription> describeProducers() {

@@ -9,6 +9,7 @@ import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.raft.model.Payload;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class ContentHashesTest {
@@ -39,6 +40,52 @@ class ContentHashesTest {
     @Test
     void onlyTheLastTypeHeaderCounts() {
         assertThat(hash(type("Placed"), type("Paid"), ID)).isEqualTo(hash(type("Paid")));
+    }
+
+    @Test
+    void onlyTheLastValueOfTheNamedHeaderIdentifiesARecord() {
+        Header other = new Header("ce_id", Bytes.utf8("2"));
+
+        assertThat(idHash("ce_id", batch("a", ID)))
+                .isEqualTo(idHash("ce_id", batch("b", other, ID, type("Paid"))))
+                .isNotEqualTo(idHash("ce_id", batch("a", other)))
+                .isNotEqualTo(idHash("id", batch("a", new Header("id", ID.value()))));
+    }
+
+    @Test
+    void recordWithoutAnIdHasNoHash() {
+        assertThat(List.of(
+                        idHash("ce_id", batch("a")),
+                        idHash("ce_id", batch("a", new Header("ce_id", null))),
+                        idHash("ce_id", batch("a", new Header("ce_id", Bytes.utf8(""))))))
+                .containsOnly(ContentHash.NONE);
+    }
+
+    @Test
+    void leaderUsesSentHashesOnlyIfTheyFollowItsOwnSetting() {
+        Payload batch = batch("a", ID, type("Paid"));
+        Payload other = batch("b");
+        List<Optional<String>> settings = List.of(Optional.empty(), Optional.of("ce_id"), Optional.of("ce_type"));
+        for (Optional<String> sender : settings) {
+            for (Optional<String> leader : settings) {
+                // The sent hashes are those of another batch, so the result shows which ones were used.
+                assertThat(ContentHashes.readOrCompute(ContentHashes.of(other, sender, 1_024), batch, 1, leader))
+                        .isEqualTo(ContentHashes.readOrCompute(
+                                Payload.EMPTY, sender.equals(leader) ? other : batch, 1, leader));
+            }
+        }
+    }
+
+    private static ContentHash idHash(String name, Payload batch) {
+        return ContentHashes.read(ContentHashes.of(batch, Optional.of(name), 1_024))
+                .get(0);
+    }
+
+    private static Payload batch(String value, Header... headers) {
+        RecordBatchBuilder builder = new RecordBatchBuilder(1_024);
+        assertThat(builder.tryAppend(0, null, Bytes.utf8(value), List.of(headers)))
+                .isTrue();
+        return Payload.wrap(builder.build(Compression.LZ4).toByteArray());
     }
 
     private static Header type(String name) {
