@@ -19,6 +19,7 @@ import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.DescribeShareGroupRequest;
 import io.millrace.protocol.v1.EndTransactionRequest;
 import io.millrace.protocol.v1.ErrorReason;
+import io.millrace.protocol.v1.ExportShareGroupRequest;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.LeasedMessages;
 import io.millrace.protocol.v1.ListDeadLettersRequest;
@@ -169,6 +170,29 @@ class QueueApiTest extends SingleBrokerTestBase {
         var route = RouteRequest.newBuilder().setName(topic).build();
         var routes = RouteServiceGrpc.newBlockingStub(broker.channel());
         Await.until("the route copies", () -> routes.describeRoute(route).getRoutedRecords() == 1);
+    }
+
+    @Test
+    void postponementNeedsADelayAndSurvivesABackup() throws Exception {
+        produce("a");
+        Worker worker = new Worker(topic, "");
+        worker.receive(1);
+        assertThat(worker.settle(Action.POSTPONE, 0L)).containsExactly(0L);
+        worker.requests.onNext(ReceiveRequest.newBuilder()
+                .addSettlements(Settlement.newBuilder()
+                        .setTopic(topic)
+                        .setAction(Action.POSTPONE)
+                        .setDelayMillis(3_600_000)
+                        .addOffsets(0))
+                .build());
+        assertThat(worker.nextFailures()).isEmpty();
+
+        var backups = BackupServiceGrpc.newBlockingStub(broker.channel());
+        var exported = backups.exportShareGroup(
+                ExportShareGroupRequest.newBuilder().setGroup(topic).build());
+        backups.importShareGroup(exported.getState().toBuilder().setGroup(topic + "-restored").build());
+
+        assertThat(trace(0).getShareGroupsList()).hasSize(2).allMatch(it -> it.getSummary().startsWith("Postponed."));
     }
 
     @Test

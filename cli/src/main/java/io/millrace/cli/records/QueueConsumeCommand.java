@@ -1,12 +1,14 @@
 package io.millrace.cli.records;
 
 import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ShutdownHooks;
 import io.millrace.cli.support.TopicArgument;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueMessage;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -54,6 +56,14 @@ public final class QueueConsumeCommand extends ClientCommand {
                     + " letters.")
     private @Nullable String rejectReason;
 
+    @Option(
+            names = "--postpone",
+            paramLabel = "DURATION",
+            converter = ConnectionOptions.DurationConverter.class,
+            description = "Postpone the messages by this time, such as 10m, instead of acknowledging them. This uses"
+                    + " no retry.")
+    private @Nullable Duration postponement;
+
     public QueueConsumeCommand(Console console) {
         super(console);
     }
@@ -64,6 +74,8 @@ public final class QueueConsumeCommand extends ClientCommand {
             throw usageError("--max-messages is " + remaining + ", but must be at least 1");
         } else if (group.isEmpty()) {
             throw usageError("--group must not be empty");
+        } else if (rejectReason != null && postponement != null) {
+            throw usageError("--reject and --postpone cannot be combined");
         }
     }
 
@@ -81,9 +93,16 @@ public final class QueueConsumeCommand extends ClientCommand {
                     ConsumeCommand.await(queue.receiveAsync((int) Math.min(remaining, BATCH_MESSAGES_MAX)));
             output.print(console, messages.stream().map(QueueMessage::record).toList());
             ConsumeCommand.await(CompletableFuture.allOf(messages.stream()
-                    .map(message -> rejectReason == null ? message.ack() : message.reject(rejectReason))
+                    .map(this::settle)
                     .toArray(CompletableFuture<?>[]::new)));
             remaining -= messages.size();
         }
+    }
+
+    private CompletableFuture<Void> settle(QueueMessage message) {
+        if (postponement != null) {
+            return message.postpone(postponement);
+        }
+        return rejectReason == null ? message.ack() : message.reject(rejectReason);
     }
 }

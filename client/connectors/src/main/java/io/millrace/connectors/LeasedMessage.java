@@ -3,6 +3,7 @@ package io.millrace.connectors;
 import akka.Done;
 import io.millrace.client.consumer.TypedRecord;
 import io.millrace.client.queue.QueueMessage;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -39,6 +40,11 @@ public final class LeasedMessage<K, V> {
     /** Releases the message for a retry after the group's backoff. After the last retry, it becomes a dead letter. */
     public CompletionStage<Done> release(String reason) {
         return settled(message.release(reason));
+    }
+
+    /** Has the message delivered again after a delay, without using a retry. See {@link QueueMessage#postpone}. */
+    public CompletionStage<Done> postpone(Duration delay) {
+        return settled(message.postpone(delay));
     }
 
     /** Makes the message a dead letter without further retries. */

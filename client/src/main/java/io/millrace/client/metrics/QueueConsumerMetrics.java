@@ -28,6 +28,7 @@ public final class QueueConsumerMetrics implements MeterBinder, AutoCloseable {
                 registry, "messages.acknowledged", "Messages acknowledged", ofStats(QueueConsumerStats::acknowledged));
         meters.counter(
                 registry, "messages.released", "Messages released for a retry", ofStats(QueueConsumerStats::released));
+        meters.counter(registry, "messages.postponed", "Messages postponed", ofStats(QueueConsumerStats::postponed));
         meters.counter(registry, "messages.rejected", "Messages rejected", ofStats(QueueConsumerStats::rejected));
         meters.gauge(registry, "messages.in.flight", "Messages leased", ofStats(QueueConsumerStats::inFlight));
     }

@@ -6,8 +6,8 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * One delivery of a record to a {@link QueueConsumer}. The application settles it once: it acknowledges, releases or
- * rejects it. Thread-safe.
+ * One delivery of a record to a {@link QueueConsumer}. The application settles it once: it acknowledges, releases,
+ * postpones or rejects it. Thread-safe.
  *
  * <p>No method blocks. A returned future completes when the broker has replicated the change, and otherwise fails with
  * a {@link MillraceException}. After a failure, the message may be delivered again. Any call after the application has
@@ -22,7 +22,7 @@ public interface QueueMessage {
     ConsumerRecord record();
 
     /**
-     * Returns how often the group has delivered this message.
+     * Returns how often the group has delivered this message. That includes postponed deliveries.
      *
      * @return 1 for the first delivery
      */
@@ -60,6 +60,16 @@ public interface QueueMessage {
      * @throws IllegalArgumentException if the delay is out of range
      */
     CompletableFuture<Void> release(Duration delay);
+
+    /**
+     * Has the message delivered again after a delay, without using a retry. Use it for a job that is not due yet, or is
+     * rate-limited. With key order, the later messages with its key wait too.
+     *
+     * @param delay the minimum time until the next delivery, from zero to 49 days
+     * @return the broker's confirmation; it fails with INVALID_REQUEST if the cluster is below feature level 6
+     * @throws IllegalArgumentException if the delay is out of range
+     */
+    CompletableFuture<Void> postpone(Duration delay);
 
     /**
      * Makes the message a dead letter without further retries.

@@ -254,6 +254,23 @@ class WorkQueueTest {
     }
 
     @Test
+    void postponedJobUsesNoRetryAndIsTraced() throws Exception {
+        create("later", Map.of("max.retries", "0"));
+        send("later", "k", "job");
+        try (QueueConsumer queue = client.queue("later", "later")) {
+            next(queue).postpone(Duration.ZERO).get();
+            QueueMessage again = next(queue);
+            assertThat(again.deliveryCount()).isEqualTo(2);
+            again.postpone(Duration.ZERO).get();
+            assertThat(queue.stats().postponed()).isEqualTo(2);
+        }
+
+        assertThat(cli("queue consume later -n 1 --postpone 1000h -g later")).isEqualTo("job\n");
+
+        assertThat(cli("message trace later --key k")).contains("Postponed. Delivery 4 is due at");
+    }
+
+    @Test
     void unknownTopicAndInvalidSettingAreReported() {
         try (MillraceClient tool =
                 CLUSTER.clientBuilder().firstContactTimeout(WAIT).build()) {

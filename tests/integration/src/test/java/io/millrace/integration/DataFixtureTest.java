@@ -130,6 +130,7 @@ class DataFixtureTest {
             checkRoleAndSeal(client);
             checkTiering(client);
             checkQuotas(client, name);
+            checkPostponement(client);
             if (!name.equals(UPGRADED)) {
                 assertThat(read(client, "recovered", RECOVERED_OFFSET + 1)).containsExactly(RECOVERED_OFFSET + ":kept");
                 assertThat(client.admin().describeTopic("orders").owner()).hasValue(OWNER);
@@ -191,6 +192,17 @@ class DataFixtureTest {
             }
             assertThat(offsets)
                     .hasSameElementsAs(LongStream.range(1, LAST_JOB).boxed().toList());
+        }
+    }
+
+    private static void checkPostponement(MillraceClient client) {
+        try (QueueConsumer queue = client.queue("postponing", "jobs")) {
+            CompletableFuture<Void> postponed = receive(queue).postpone(Duration.ofHours(1));
+            if (featureLevel(client) < FeatureRange.QUEUE_OPERATIONS_LEVEL) {
+                assertThatThrownBy(postponed::join).hasMessageContaining("POSTPONE needs feature level 6");
+            } else {
+                postponed.join();
+            }
         }
     }
 

@@ -67,6 +67,7 @@ final class ShareSimulation {
         OMITS_MESSAGES_FROM_CHECKPOINTS,
         OVERTAKES_WITH_THE_SAME_PRODUCER_ID,
         IGNORES_KEYS,
+        DOES_NOT_STORE_POSTPONEMENTS,
         DOES_NOT_STORE_LANE_APPENDS(Scenario.LANES),
         DOES_NOT_STORE_LANE_TRIMS(Scenario.LANES),
         OMITS_LANES_FROM_CHECKPOINTS(Scenario.LANES),
@@ -121,6 +122,10 @@ final class ShareSimulation {
         long closedAtMillis = Long.MAX_VALUE;
 
         int latestCount;
+        /** The deliveries that a consumer has tried to postpone, by their counts. */
+        final Set<Integer> postponed = new HashSet<>();
+
+        boolean rejected;
         int scannedAtPoll = Integer.MAX_VALUE;
         long heldUntilMillis;
 
@@ -137,6 +142,8 @@ final class ShareSimulation {
     int deadLetters;
     int resets;
     int acknowledgedSuccessors;
+    /** The deliveries that only postponements have made possible. */
+    int postponedBeyondRetries;
     private int polls;
     final Set<StoredLaneChunk.Kind> laneKinds = new HashSet<>();
 
@@ -197,6 +204,8 @@ final class ShareSimulation {
         return (bug == Bug.DOES_NOT_STORE_LEASES && status == Status.LEASED)
                 || (bug == Bug.DOES_NOT_STORE_SUCCESSORS
                         && record.getTransition().getDelivery().getIsSuccessor())
+                || (bug == Bug.DOES_NOT_STORE_POSTPONEMENTS
+                        && record.getTransition().getDelivery().getPostponements() > 0)
                 || (bug == Bug.DOES_NOT_STORE_ACKNOWLEDGEMENTS && status == Status.FINISHED)
                 || (bug == Bug.DOES_NOT_STORE_LANE_APPENDS && record.getLanes().getAppendsCount() > 0)
                 || (bug == Bug.DOES_NOT_STORE_LANE_TRIMS && record.getLanes().getTrimsCount() > 0)
@@ -431,10 +440,11 @@ final class ShareSimulation {
         History message = historyOf(lease.location());
         int count = lease.deliveryCount();
         check(requestedMillis <= message.closedAtMillis, message, "was delivered after it was finished or overtaken");
-        check(message.deliveryCounts.add(count) && count <= RETRIES + 1, message, "has a wrong delivery count");
+        check(message.deliveryCounts.add(count) && count - message.postponed.size() <= RETRIES + 1, message, "has a wrong delivery count");
         if (count > message.latestCount) {
             check(network.nowMillis() >= message.heldUntilMillis, message, "has two holders");
             message.latestCount = count;
+            postponedBeyondRetries += count > RETRIES + 1 ? 1 : 0;
             message.heldUntilMillis = requestedMillis + LEASE_MILLIS;
         }
         if (!isSuccessor(lease)) {
@@ -487,7 +497,14 @@ final class ShareSimulation {
         } else if (message.key >= FAILING_KEY_MIN && count == 1) {
             settlement.setAction(Action.RELEASE).setDelayMillis(LONG_BACKOFF_MILLIS);
         }
-        var command = ShareCommands.settle(GROUP, member, settlement).setKafka(!succeeds && member.equals("a"));
+        boolean isKafka = !succeeds && member.equals("a");
+        boolean postpones = !succeeds && !isKafka && !settlement.hasDelayMillis() && network.chance(0.3);
+        if (postpones) {
+            settlement.setAction(Action.POSTPONE).setDelayMillis(network.pick(List.of(0, 50, 300)));
+            message.postponed.add(count);
+        }
+        message.rejected |= settlement.getAction() == Action.REJECT;
+        var command = ShareCommands.settle(GROUP, member, settlement).setKafka(isKafka);
         if (isNative(member) && network.chance(0.3)) {
             command.getSettleBuilder().setAcquire(newRequest(member, 0));
         }
@@ -501,7 +518,7 @@ final class ShareSimulation {
                 acknowledgedSuccessors += isSuccessor(lease) ? 1 : 0;
                 close(message);
                 predecessorsOf(message).forEach(this::close);
-            }
+                            }
             onAcquired(member, reply.getSettled().getAcquired(), sentMillis);
         });
         return succeeds;
@@ -520,9 +537,16 @@ final class ShareSimulation {
                     },
                     done::accept);
         } else if (effect instanceof ShareEffect.WriteDeadLetters write) {
-            write.messages().forEach(it -> historyOf(it.location()).failed = true);
+            write.messages().forEach(this::onFailed);
             network.<ShareResult>callUntilDone(respond -> respond.accept(attempt(write)), done::accept);
         }
+    }
+
+    /** A message that no consumer has rejected fails only after all its retries, which postponements do not use. */
+    private void onFailed(ShareEffect.FailedMessage failed) {
+        History message = historyOf(failed.location());
+        message.failed = true;
+        check(message.rejected || failed.retryCount() == RETRIES, message, "failed with retries left");
     }
 
     private ShareResult.Scanned read(ShareEffect.Scan scan) {

@@ -24,6 +24,7 @@ class ShareSimulationTest {
     @Tag("seeds")
     void everyMessageIsAcknowledgedOrDeadLetteredOnceAndInKeyOrder() {
         int successors = 0;
+        int postponed = 0;
         for (int seed : SEEDS) {
             ShareSimulation simulation = new ShareSimulation(seed, Scenario.PLAIN, ShareSimulation.Bug.NONE);
             try {
@@ -37,9 +38,11 @@ class ShareSimulationTest {
                     .as("seed %d has enough events", seed)
                     .allMatch(count -> count > 0);
             successors += simulation.acknowledgedSuccessors;
+            postponed += simulation.postponedBeyondRetries;
         }
         if (Scale.CURRENT.hasManySeeds()) {
             assertThat(successors).isGreaterThan(SEEDS.size());
+            assertThat(postponed).isGreaterThan(SEEDS.size());
         }
     }
 

@@ -30,8 +30,8 @@ public final class ShareMeters {
                     outcome,
                     Counter.builder("millrace.share.messages")
                             .description("Messages of the share groups that this broker coordinates. The outcome is"
-                                    + " delivered, acknowledged, retried, dead_lettered, discarded, redriven, lost,"
-                                    + " filter_failed, priority_failed or fairness_key_failed.")
+                                    + " delivered, acknowledged, retried, postponed, dead_lettered, discarded,"
+                                    + " redriven, lost, filter_failed, priority_failed or fairness_key_failed.")
                             .tag("outcome", outcome.name().toLowerCase(Locale.ROOT))
                             .register(registry));
         }

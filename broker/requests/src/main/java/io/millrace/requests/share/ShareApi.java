@@ -7,6 +7,7 @@ import static io.millrace.requests.group.GroupRequestValidator.checkOptional;
 import static io.millrace.requests.group.GroupRequestValidator.checkTopics;
 
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareCommand.Action;
@@ -338,9 +339,13 @@ public final class ShareApi {
                     case REJECT -> Action.REJECT;
                     case RENEW -> Action.RENEW;
                     case RETURN -> Action.RETURN;
+                    case POSTPONE -> {
+                        checkPostponement(settlement);
+                        yield Action.POSTPONE;
+                    }
                     case ACTION_UNSPECIFIED, UNRECOGNIZED ->
                         throw new RequestError.InvalidRequest(
-                                        "action", "must be ACKNOWLEDGE, RELEASE, REJECT, RENEW or RETURN")
+                                        "action", "must be ACKNOWLEDGE, RELEASE, REJECT, RENEW, RETURN or POSTPONE")
                                 .asException();
                 };
         LeaseAction.Builder converted = LeaseAction.newBuilder()
@@ -354,6 +359,16 @@ public final class ShareApi {
             converted.setDelayMillis(Integer.toUnsignedLong(settlement.getDelayMillis()));
         }
         return converted.build();
+    }
+
+    private void checkPostponement(Settlement settlement) {
+        check(settlement.hasDelayMillis(), "delay_millis", "is required for POSTPONE");
+        int level = backend.topics().metadata().featureLevel();
+        check(
+                level >= FeatureRange.QUEUE_OPERATIONS_LEVEL,
+                "action",
+                "POSTPONE needs feature level " + FeatureRange.QUEUE_OPERATIONS_LEVEL + ", but the cluster has level "
+                        + level + "; run 'millrace cluster features upgrade', or use RELEASE with a delay");
     }
 
     /** Never splits a surrogate pair, because protobuf logs a stack trace for half of one. */

@@ -179,6 +179,7 @@ public final class ShareBackupApi {
                     .setLevel(message.getLevel())
                     .setFairnessKey(message.getFairnessKey())
                     .setDeliveries(delivery.getCount())
+.setPostponements(delivery.getPostponements())
                     .setRetryAtMillis(delivery.getRetryAtMillis());
             if (delivery.getStatus() == Status.FAILED) {
                 added.setFailure(delivery.getReason());
@@ -277,6 +278,10 @@ public final class ShareBackupApi {
                 "messages",
                 "a number is negative");
         check(
+                message.getPostponements() >= 0 && message.getPostponements() <= message.getDeliveries(),
+                "postponements",
+                "must be between 0 and the number of deliveries");
+        check(
                 message.getFailure().length() <= FAILURE_LENGTH_MAX,
                 "failure",
                 "must have at most " + FAILURE_LENGTH_MAX + " characters");
@@ -296,6 +301,7 @@ public final class ShareBackupApi {
                 .setDelivery(StoredDelivery.newBuilder()
                         .setStatus(message.hasFailure() ? Status.FAILED : unlessFailed)
                         .setCount(message.getDeliveries())
+.setPostponements(message.getPostponements())
                         .setRetryAtMillis(message.getRetryAtMillis())
                         .setReason(message.getFailure()));
     }

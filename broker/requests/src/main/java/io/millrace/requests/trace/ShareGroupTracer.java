@@ -200,6 +200,17 @@ final class ShareGroupTracer {
         return message.setSummary(summaryOf(topic, source));
     }
 
+    /** The group counts the postponements of a message, but does not store which delivery was the latest one. */
+    private static String causeOfDelay(ShareMessage message) {
+        if (message.getPostponements() == 0) {
+            return "Waiting for a retry";
+        }
+        int failures = message.getDeliveryCount() - message.getPostponements();
+        return failures == 0
+                ? "Postponed"
+                : "Delayed after " + message.getPostponements() + " postponed and " + failures + " failed deliveries";
+    }
+
     private static String summaryOf(String topic, ShareMessage message) {
         String consumer =
                 ClientText.escape(message.getClientId().isEmpty() ? message.getMemberId() : message.getClientId());
@@ -211,7 +222,7 @@ final class ShareGroupTracer {
                 "Waiting behind offset " + message.getBlockedBy().getOffset() + " of partition "
                         + message.getBlockedBy().getPartition() + ", which has the same key.";
             case LEASED -> "Leased to " + consumer + " until " + deadline + " (delivery " + count + ").";
-            case RETRYING -> "Waiting for a retry. Delivery " + (count + 1) + " is due at " + deadline + ".";
+            case RETRYING -> causeOfDelay(message) + ". Delivery " + (count + 1) + " is due at " + deadline + ".";
             case DEAD_LETTERING -> "Failed, and is being written to " + DeadLetterHeaders.topicOf(topic) + ".";
             default -> throw new IllegalStateException("unexpected state of a tracked message: " + message.getState());
         };

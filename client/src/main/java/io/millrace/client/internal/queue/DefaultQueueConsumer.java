@@ -270,7 +270,8 @@ public final class DefaultQueueConsumer implements QueueConsumer {
                     confirmed.getOrDefault(Action.ACKNOWLEDGE, 0L),
                     confirmed.getOrDefault(Action.RELEASE, 0L),
                     confirmed.getOrDefault(Action.REJECT, 0L),
-                    leased.size());
+                    leased.size(),
+confirmed.getOrDefault(Action.POSTPONE, 0L));
         }
     }
 

@@ -23,7 +23,8 @@ import org.jspecify.annotations.Nullable;
 final class Delivery implements QueueMessage {
 
     private static final int REASON_CHARS_MAX = 256;
-    private static final Duration DELAY_MAX = Duration.ofDays(7);
+    /** The protocol has an unsigned 32-bit number of milliseconds. */
+    private static final Duration DELAY_MAX = Duration.ofDays(49);
     /** Renewing after a third of the lease leaves time for a coordinator failover. */
     private static final int RENEWALS_PER_LEASE = 3;
 
@@ -116,11 +117,20 @@ final class Delivery implements QueueMessage {
 
     @Override
     public CompletableFuture<Void> release(Duration delay) {
+        return settleWithDelay(Action.RELEASE, delay);
+    }
+
+    @Override
+    public CompletableFuture<Void> postpone(Duration delay) {
+        return settleWithDelay(Action.POSTPONE, delay);
+    }
+
+    private CompletableFuture<Void> settleWithDelay(Action action, Duration delay) {
         if (delay.isNegative() || delay.compareTo(DELAY_MAX) > 0) {
             throw new IllegalArgumentException(
                     "delay is " + delay + ", but must be between 0 and " + DELAY_MAX.toDays() + " days");
         }
-        return settle(action(Action.RELEASE, "").toBuilder()
+        return settle(action(action, "").toBuilder()
                 .setDelayMillis((int) delay.toMillis())
                 .build());
     }
@@ -304,7 +314,7 @@ final class Delivery implements QueueMessage {
 
     private void checkNotSettled() {
         if (settled) {
-            throw new IllegalStateException(this + " is already acknowledged, released or rejected");
+            throw new IllegalStateException(this + " is already acknowledged, released, postponed or rejected");
         }
     }
 

@@ -103,7 +103,8 @@ public final class ShareStateMachine
         for (StoredLaneChunk chunk : record.getLanes().getChunksList()) {
             checkLevel(chunk.getLevel());
             if (chunk.getDelivery().getStatus() != StoredDelivery.Status.AVAILABLE
-                    || chunk.getDelivery().getCount() < 0) {
+                    || chunk.getDelivery().getPostponements() < 0
+|| chunk.getDelivery().getCount() < chunk.getDelivery().getPostponements()) {
                 throw new IllegalArgumentException("the retries in a lane have an invalid state");
             }
             if (chunk.getKind() == StoredLaneChunk.Kind.UNRECOGNIZED

@@ -124,7 +124,7 @@ public final class DeadLetterPlanner {
     private static ShareEffect.FailedMessage describe(MessageRange message) {
         return new ShareEffect.FailedMessage(
                 message.location(),
-                Math.max(0, message.delivery().getCount() - 1),
+                Math.max(0, message.attempts() - 1),
                 message.delivery().getReason());
     }
 

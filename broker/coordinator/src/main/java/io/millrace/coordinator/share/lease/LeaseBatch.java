@@ -4,6 +4,7 @@ import io.millrace.coordinator.format.ShareCommand.Acquire;
 import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.share.protocol.MessageLocation;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.coordinator.share.state.MessageRange;
 import io.millrace.coordinator.share.state.ShareGroupState;
 import io.millrace.protocol.PartitionKey;
@@ -199,7 +200,7 @@ final class LeaseBatch {
         if (state.settings().isIsolated(delivery, 1)) {
             return 1;
         }
-        return delivery.getCount() > 0 && state.settings().isIsolated(delivery, 2)
+        return ShareSettings.attemptsOf(delivery) > 0 && state.settings().isIsolated(delivery, 2)
                 ? RETRY_BATCH_MAX
                 : Integer.MAX_VALUE;
     }

@@ -47,7 +47,7 @@ import java.util.function.Predicate;
  * <pre>
  *  AVAILABLE ── acquire ──▶ LEASED ── acknowledge ─────────────────────────────▶ FINISHED
  *      ▲                     │   └── reject, or no retries left ──▶ FAILED ──▶ WRITING ──┘
- *      └─── DELAYED ◀── release, or the lease expires
+ *      └─── DELAYED ◀── release, postpone, or the lease expires
  * </pre>
  *
  * <p>An AVAILABLE or DELAYED message also fails when its time to live ends. A consumer sees a lease only after its
@@ -68,6 +68,9 @@ public final class LeaseManager {
 
     /** The length to which a failure reason is truncated while the group's owner has no memory left. */
     private static final int SHORT_REASON_LENGTH = 32;
+
+    /** From this delivery count on, a postponed delivery repeats its count, so that the count cannot overflow. */
+    private static final int POSTPONED_COUNT_MAX = 1 << 30;
 
     private static final OptionalLong GROUP_BACKOFF = OptionalLong.empty();
 
@@ -577,7 +580,7 @@ public final class LeaseManager {
         OptionalLong delayMillis = action.hasDelayMillis() ? OptionalLong.of(action.getDelayMillis()) : GROUP_BACKOFF;
         // The consumer has not started the rest of a key run, so those messages use up no retry.
         switch (action.getAction()) {
-            case RELEASE, REJECT, RETURN, UNREADABLE -> returnUncounted(successorsOf(held));
+            case RELEASE, REJECT, RETURN, UNREADABLE, POSTPONE -> returnUncounted(successorsOf(held));
             default -> {}
         }
         switch (action.getAction()) {
@@ -604,6 +607,7 @@ public final class LeaseManager {
                                         ? state.settings().leaseMillis()
                                         : message.delivery().getLeaseMillis()));
             case RETURN -> returnUncounted(held);
+            case POSTPONE -> postpone(held, action.getDelayMillis());
             case UNREADABLE -> {
                 returnUncounted(held);
                 readFailures.add(partitionOf(action), held, action.getLocalStartOffset(), context.nowMillis());
@@ -677,6 +681,24 @@ public final class LeaseManager {
                 .setCount(message.delivery().getCount() - 1));
     }
 
+    /**
+     * Delays leased messages without using up a retry. Unlike {@link #returnUncounted}, it keeps the delivery count. The
+     * member stays in the group and may get the message again, and a repeated settlement must not end that lease.
+     *
+     * <p>The circuit breaker counts no outcome. While it is open, the messages wait as long as a failed probe does.
+     * Otherwise, one message could be every probe, and the group would never resume.
+     */
+    private void postpone(Collection<MessageRange> held, long delayMillis) {
+        long delayMillisMin = breaker.isOpen() ? state.settings().breakerPauseMillis() * PROBE_DELAY_PAUSES : 0;
+        state.count(Outcome.POSTPONED, MessageRange.countMessages(held));
+        state.transition(held, message -> {
+            StoredDelivery.Builder next = delayed(message, Math.max(delayMillis, delayMillisMin));
+            return next.getCount() < POSTPONED_COUNT_MAX
+                    ? next.setPostponements(next.getPostponements() + 1)
+                    : next.setCount(next.getCount() - 1);
+        });
+    }
+
     /** Ends failed deliveries. Each message waits for its retry, or fails for good if it has no retries left. */
     private void retry(Collection<MessageRange> held, OptionalLong delayMillis, String reason, boolean failedAlone) {
         ShareSettings settings = state.settings();
@@ -685,7 +707,7 @@ public final class LeaseManager {
         state.count(
                 Outcome.RETRIED,
                 held.stream()
-                        .filter(range -> breaker.isOpen() || range.delivery().getCount() <= settings.retriesMax())
+                        .filter(range -> breaker.isOpen() || range.attempts() <= settings.retriesMax())
                         .mapToLong(MessageRange::size)
                         .sum());
         state.transition(held, message -> {
@@ -695,9 +717,9 @@ public final class LeaseManager {
                 return delayed(message, Math.max(delayMillis.orElse(0), pauseMillis))
                         .setCount(count - 1);
             }
-            return count > settings.retriesMax()
+            return message.attempts() > settings.retriesMax()
                     ? failed(message, reason)
-                    : delayed(message, delayMillis.orElse(settings.backoffAfter(count)))
+                    : delayed(message, delayMillis.orElse(settings.backoffAfter(message.attempts())))
                             .setFailedAlone(failedAlone);
         });
     }

@@ -147,6 +147,7 @@ public sealed interface ShareEffect extends Effect {
         DELIVERED,
         ACKNOWLEDGED,
         RETRIED,
+        POSTPONED,
         DEAD_LETTERED,
         DISCARDED,
         REDRIVEN,

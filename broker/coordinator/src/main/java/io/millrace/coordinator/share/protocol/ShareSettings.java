@@ -316,7 +316,12 @@ public record ShareSettings(
     public boolean isIsolated(StoredDelivery delivery, int ahead) {
         return isolatesLastAttempt
                 && !delivery.getFailedAlone()
-                && delivery.getCount() + ahead > Math.max(1, retriesMax);
+                && attemptsOf(delivery) + ahead > Math.max(1, retriesMax);
+    }
+
+    /** Returns the number of a message's deliveries that count towards {@code max.retries}. */
+    public static int attemptsOf(StoredDelivery delivery) {
+        return delivery.getCount() - delivery.getPostponements();
     }
 
     /** Returns the delay after the failure of a delivery, whose count starts at 1. */

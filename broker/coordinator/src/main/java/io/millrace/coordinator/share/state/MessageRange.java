@@ -4,6 +4,7 @@ import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.share.protocol.MessageLocation;
 import io.millrace.coordinator.share.protocol.ShareEffect;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.node.capacity.StateBytes;
 import io.millrace.protocol.PartitionKey;
 import java.util.Collection;
@@ -61,6 +62,11 @@ public final class MessageRange implements Comparable<MessageRange> {
 
     public StoredDelivery delivery() {
         return delivery;
+    }
+
+    /** Returns the number of deliveries so far that count towards {@code max.retries}. */
+    public int attempts() {
+        return ShareSettings.attemptsOf(delivery);
     }
 
     public long dueMillis() {
@@ -130,6 +136,7 @@ public final class MessageRange implements Comparable<MessageRange> {
         return StoredDelivery.newBuilder()
                 .setStatus(status)
                 .setCount(delivery.getCount())
+                .setPostponements(delivery.getPostponements())
                 .setFailedAlone(delivery.getFailedAlone());
     }
 

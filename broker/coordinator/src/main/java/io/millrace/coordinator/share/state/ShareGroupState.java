@@ -591,7 +591,7 @@ public final class ShareGroupState {
             case DISCARDED -> message.status() == Status.FAILED;
             case DEAD_LETTERED -> message.status() == Status.WRITING;
             case LOST -> true;
-            case DELIVERED, RETRIED, REDRIVEN, FILTER_FAILED, PRIORITY_FAILED, FAIRNESS_KEY_FAILED -> false;
+            case DELIVERED, RETRIED, POSTPONED, REDRIVEN, FILTER_FAILED, PRIORITY_FAILED, FAIRNESS_KEY_FAILED -> false;
         };
     }
 

@@ -238,6 +238,33 @@ class FairDeliveryTest {
         assertThat(drain()).isEmpty();
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"none", "key"})
+    void morePostponedMessagesThanCanBeTrackedHideNothingAndKeepTheirRetries(String ordering) {
+        int count = limits.groupTrackedMax() + 1_000;
+        long delayMillis = 30 * 86_400_000L;
+        produce(0, count, i -> new Job(0, "", i + 1));
+        join("priority=", "fairness.key=", "ordering=" + ordering, "max.retries=1", "last.retry.isolated=false");
+        acquire(0);
+        for (List<Lease> leases = acquire(500); !leases.isEmpty(); leases = acquire(500)) {
+            var offsets = leases.stream().map(it -> it.location().offset()).toList();
+            var action = ShareCommands.leaseAction(leases.get(0).location().partition(), offsets, Action.POSTPONE);
+            send(ShareCommands.settle("g", "a", action.setDelayMillis(delayMillis)));
+        }
+        failOver();
+
+        produce(0, 1, i -> new Job(0, "", -1));
+        acquire(0);
+        assertThat(consume(2, 100)).extracting(Job::key).containsExactly(-1L);
+        assertThat(progress().getDelayed()).isEqualTo(count);
+        now += delayMillis - 1;
+        assertThat(consume(2, 100)).isEmpty();
+
+        now += delayMillis / 16;
+        assertThat(releaseAll()).isEqualTo(count);
+        assertThat(progress().getDelayed()).as("each has a retry left").isEqualTo(count);
+    }
+
     @Test
     void retryInALaneBlocksItsKeyAndFollowsAClockThatIsSetBack() {
         now = 1_000_000_000;

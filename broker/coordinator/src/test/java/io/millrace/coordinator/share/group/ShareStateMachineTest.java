@@ -695,6 +695,91 @@ class ShareStateMachineTest {
     }
 
     @Test
+    void postponementsUseNoRetryAndDoNotRaiseTheBackoff() {
+        long delayMillis = 40 * 86_400_000L;
+        produce(0, 1);
+        join(Map.of("max.retries", "1"));
+        for (int count = 1; count <= 3; count++) {
+            assertThat(acquireRuns("a", 1)).containsExactly("0#" + count);
+            assertThat(postpone(0, count, delayMillis)).isTrue();
+            failOver();
+            advance(delayMillis - 1);
+            assertThat(acquire("a", 1)).isEmpty();
+            advance(1);
+        }
+
+        acquire("a", 1);
+        settle("a", Action.RELEASE, 0);
+        advance(1_000);
+        assertThat(acquireRuns("a", 1)).containsExactly("0#5");
+        settle("a", Action.RELEASE, 0);
+        assertThat(deadLetters).extracting(ShareEffect.FailedMessage::retryCount).containsExactly(1);
+    }
+
+    @Test
+    void repeatedPostponementSucceedsAndLeavesTheNextLeaseAlone() {
+        produce(0, 1);
+        join(Map.of());
+        acquire("a", 1);
+        postpone(0, 1, 0);
+        assertThat(acquire("a", 1)).containsExactly(0L);
+
+        assertThat(postpone(0, 1, 0)).isTrue();
+
+        assertThat(acquire("b", 1)).isEmpty();
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
+    }
+
+    @Test
+    void postponedMessageReturnsItsKeyRunAndBlocksOnlyItsKey() {
+        produce(1, 2);
+        produce(2, 1);
+        join(Map.of("ordering", "key"));
+        acquireRuns("a", 10);
+        postpone(0, 1, 5_000);
+        assertThat(settle("a", Action.ACKNOWLEDGE, 2)).isTrue();
+        assertThat(acquireRuns("b", 10)).isEmpty();
+
+        advance(5_000);
+        assertThat(acquireRuns("b", 10)).containsExactly("0#2");
+        settle("b", Action.ACKNOWLEDGE, 0);
+        assertThat(acquireRuns("b", 10)).containsExactly("1#1");
+    }
+
+    @Test
+    void timeToLiveEndsAPostponement() {
+        produce(0, 1);
+        join(Map.of("ttl.ms", "500"));
+        acquire("a", 1);
+        postpone(0, 1, 5_000);
+        advance(500);
+        assertThat(deadLetters).hasSize(1);
+    }
+
+    @Test
+    void postponementsNeitherOpenNorCloseTheCircuitBreakerNorTakeEveryProbe() {
+        produce(0, 100);
+        join(Map.of("circuit.breaker.failure.percent", "50"));
+        acquire("a", 30).forEach(offset -> postpone(offset, 1, 0));
+        assertThat(describe("g").getPaused()).isFalse();
+        acquire("a", 10).forEach(offset -> settle("a", Action.REJECT, offset));
+
+        advance(30_000);
+        long probe = acquire("a", 30).get(0);
+        postpone(probe, 0, 0);
+        advance(30_000);
+
+        assertThat(acquire("a", 30)).hasSize(1).doesNotContain(probe);
+    }
+
+    private boolean postpone(long offset, int deliveryCount, long delayMillis) {
+        var action = ShareCommands.leaseAction(PARTITION, List.of(offset), Action.POSTPONE)
+                .setDeliveryCount(deliveryCount)
+                .setDelayMillis(delayMillis);
+        return send(ShareCommands.settle("g", "a", action)).getSettled().getNotLeased(0).getOffsetsCount() == 0;
+    }
+
+    @Test
     void messagesThatRetentionOvertakesAreCounted() {
         produce(1, 5);
         join(Map.of("ordering", "key"));
