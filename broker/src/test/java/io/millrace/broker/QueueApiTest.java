@@ -190,9 +190,11 @@ class QueueApiTest extends SingleBrokerTestBase {
         var backups = BackupServiceGrpc.newBlockingStub(broker.channel());
         var exported = backups.exportShareGroup(
                 ExportShareGroupRequest.newBuilder().setGroup(topic).build());
-        backups.importShareGroup(exported.getState().toBuilder().setGroup(topic + "-restored").build());
+        backups.importShareGroup(
+                exported.getState().toBuilder().setGroup(topic + "-restored").build());
 
-        assertThat(trace(0).getShareGroupsList()).hasSize(2).allMatch(it -> it.getSummary().startsWith("Postponed."));
+        assertThat(trace(0).getShareGroupsList()).hasSize(2).allMatch(it -> it.getSummary()
+                .startsWith("Postponed."));
     }
 
     @Test

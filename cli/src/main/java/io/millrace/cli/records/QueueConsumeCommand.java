@@ -92,9 +92,8 @@ public final class QueueConsumeCommand extends ClientCommand {
             List<QueueMessage> messages =
                     ConsumeCommand.await(queue.receiveAsync((int) Math.min(remaining, BATCH_MESSAGES_MAX)));
             output.print(console, messages.stream().map(QueueMessage::record).toList());
-            ConsumeCommand.await(CompletableFuture.allOf(messages.stream()
-                    .map(this::settle)
-                    .toArray(CompletableFuture<?>[]::new)));
+            ConsumeCommand.await(
+                    CompletableFuture.allOf(messages.stream().map(this::settle).toArray(CompletableFuture<?>[]::new)));
             remaining -= messages.size();
         }
     }

@@ -10,4 +10,5 @@ package io.millrace.client.queue;
  * @param inFlight the number of messages that are leased now, including prefetched ones
  * @param postponed the number of postponements that a broker confirmed
  */
-public record QueueConsumerStats(long received, long acknowledged, long released, long rejected, long inFlight, long postponed) {}
+public record QueueConsumerStats(
+        long received, long acknowledged, long released, long rejected, long inFlight, long postponed) {}

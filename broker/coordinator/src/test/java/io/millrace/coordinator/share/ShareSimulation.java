@@ -144,6 +144,7 @@ final class ShareSimulation {
     int acknowledgedSuccessors;
     /** The deliveries that only postponements have made possible. */
     int postponedBeyondRetries;
+
     private int polls;
     final Set<StoredLaneChunk.Kind> laneKinds = new HashSet<>();
 
@@ -440,7 +441,10 @@ final class ShareSimulation {
         History message = historyOf(lease.location());
         int count = lease.deliveryCount();
         check(requestedMillis <= message.closedAtMillis, message, "was delivered after it was finished or overtaken");
-        check(message.deliveryCounts.add(count) && count - message.postponed.size() <= RETRIES + 1, message, "has a wrong delivery count");
+        check(
+                message.deliveryCounts.add(count) && count - message.postponed.size() <= RETRIES + 1,
+                message,
+                "has a wrong delivery count");
         if (count > message.latestCount) {
             check(network.nowMillis() >= message.heldUntilMillis, message, "has two holders");
             message.latestCount = count;
@@ -518,7 +522,7 @@ final class ShareSimulation {
                 acknowledgedSuccessors += isSuccessor(lease) ? 1 : 0;
                 close(message);
                 predecessorsOf(message).forEach(this::close);
-                            }
+            }
             onAcquired(member, reply.getSettled().getAcquired(), sentMillis);
         });
         return succeeds;

@@ -179,7 +179,7 @@ public final class ShareBackupApi {
                     .setLevel(message.getLevel())
                     .setFairnessKey(message.getFairnessKey())
                     .setDeliveries(delivery.getCount())
-.setPostponements(delivery.getPostponements())
+                    .setPostponements(delivery.getPostponements())
                     .setRetryAtMillis(delivery.getRetryAtMillis());
             if (delivery.getStatus() == Status.FAILED) {
                 added.setFailure(delivery.getReason());
@@ -301,7 +301,7 @@ public final class ShareBackupApi {
                 .setDelivery(StoredDelivery.newBuilder()
                         .setStatus(message.hasFailure() ? Status.FAILED : unlessFailed)
                         .setCount(message.getDeliveries())
-.setPostponements(message.getPostponements())
+                        .setPostponements(message.getPostponements())
                         .setRetryAtMillis(message.getRetryAtMillis())
                         .setReason(message.getFailure()));
     }

@@ -271,7 +271,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
                     confirmed.getOrDefault(Action.RELEASE, 0L),
                     confirmed.getOrDefault(Action.REJECT, 0L),
                     leased.size(),
-confirmed.getOrDefault(Action.POSTPONE, 0L));
+                    confirmed.getOrDefault(Action.POSTPONE, 0L));
         }
     }
 

@@ -61,7 +61,7 @@ final class MessageInspector {
                             .setPartition(partition.partition())
                             .setOffset(offset)
                             .setDeliveryCount(chunk.header.getDelivery().getCount())
-.setPostponements(chunk.header.getDelivery().getPostponements())
+                            .setPostponements(chunk.header.getDelivery().getPostponements())
                             .setDeadlineMillis(isRetrying ? chunk.header.getRetryAtMillis() : 0)
                             .setState(isRetrying ? State.RETRYING : State.AVAILABLE);
                 });
@@ -111,7 +111,7 @@ final class MessageInspector {
                 .setOffset(message.stored.getOffset())
                 .setState(stage)
                 .setDeliveryCount(message.delivery().getCount())
-.setPostponements(message.delivery().getPostponements())
+                .setPostponements(message.delivery().getPostponements())
                 .setMemberId(ShareContext.memberIdOf(message.delivery().getMemberId()))
                 .setClientId(clientIds.apply(message.delivery().getMemberId()))
                 .setDeadlineMillis(

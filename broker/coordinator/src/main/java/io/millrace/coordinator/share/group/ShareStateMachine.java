@@ -104,7 +104,7 @@ public final class ShareStateMachine
             checkLevel(chunk.getLevel());
             if (chunk.getDelivery().getStatus() != StoredDelivery.Status.AVAILABLE
                     || chunk.getDelivery().getPostponements() < 0
-|| chunk.getDelivery().getCount() < chunk.getDelivery().getPostponements()) {
+                    || chunk.getDelivery().getCount() < chunk.getDelivery().getPostponements()) {
                 throw new IllegalArgumentException("the retries in a lane have an invalid state");
             }
             if (chunk.getKind() == StoredLaneChunk.Kind.UNRECOGNIZED

@@ -713,7 +713,9 @@ class ShareStateMachineTest {
         advance(1_000);
         assertThat(acquireRuns("a", 1)).containsExactly("0#5");
         settle("a", Action.RELEASE, 0);
-        assertThat(deadLetters).extracting(ShareEffect.FailedMessage::retryCount).containsExactly(1);
+        assertThat(deadLetters)
+                .extracting(ShareEffect.FailedMessage::retryCount)
+                .containsExactly(1);
     }
 
     @Test
@@ -776,7 +778,11 @@ class ShareStateMachineTest {
         var action = ShareCommands.leaseAction(PARTITION, List.of(offset), Action.POSTPONE)
                 .setDeliveryCount(deliveryCount)
                 .setDelayMillis(delayMillis);
-        return send(ShareCommands.settle("g", "a", action)).getSettled().getNotLeased(0).getOffsetsCount() == 0;
+        return send(ShareCommands.settle("g", "a", action))
+                        .getSettled()
+                        .getNotLeased(0)
+                        .getOffsetsCount()
+                == 0;
     }
 
     @Test
