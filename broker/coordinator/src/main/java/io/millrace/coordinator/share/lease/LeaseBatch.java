@@ -4,6 +4,7 @@ import io.millrace.coordinator.format.ShareCommand.Acquire;
 import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.share.protocol.MessageLocation;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.coordinator.share.state.MessageRange;
 import io.millrace.coordinator.share.state.ShareGroupState;
 import io.millrace.protocol.PartitionKey;
@@ -88,7 +89,8 @@ final class LeaseBatch {
     }
 
     /** Adds the first messages of a range, and returns them as a range of their own. Returns null if none is added. */
-    @Nullable MessageRange add(MessageRange range, int wanted) {
+    @Nullable
+    MessageRange add(MessageRange range, int wanted) {
         int limit = Math.min(Math.min(wanted, room()), freeLeases(range.partition()));
         if (limit <= 0 && !completesBatch(range.stored)) {
             return null;
@@ -199,7 +201,7 @@ final class LeaseBatch {
         if (state.settings().isIsolated(delivery, 1)) {
             return 1;
         }
-        return delivery.getCount() > 0 && state.settings().isIsolated(delivery, 2)
+        return ShareSettings.attemptsOf(delivery) > 0 && state.settings().isIsolated(delivery, 2)
                 ? RETRY_BATCH_MAX
                 : Integer.MAX_VALUE;
     }
