@@ -306,7 +306,7 @@ final class DedupWindow {
         }
     }
 
-    /** Reads the window data that follows the bounds. The result is sparse if the data is, or if the bounds ask for it. */
+    /** Reads the window data that follows the bounds. The result is sparse if the data or the bounds are. */
     static DedupWindow readFrom(ByteReader from, DedupBounds bounds, boolean isStoredSparse) {
         DedupWindow window =
                 new DedupWindow(bounds, isStoredSparse || bounds.header().isPresent());

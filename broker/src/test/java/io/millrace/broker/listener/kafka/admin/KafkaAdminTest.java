@@ -233,6 +233,17 @@ class KafkaAdminTest {
     }
 
     @Test
+    void deduplicationHeaderIsDescribedOnlyIfItIsSet() throws Exception {
+        admin.createTopics(List.of(topic("by-id"))).all().get();
+        var resource = new ConfigResource(ConfigResource.Type.TOPIC, "by-id");
+        assertThat(configs(resource).get("deduplication.header")).isNull();
+
+        alter(resource, set("deduplication.header", "ce_id")).get();
+
+        assertThat(overrides(resource)).containsEntry("deduplication.header", "ce_id");
+    }
+
+    @Test
     void oldIdDoesNotDeleteARecreatedTopic() throws Exception {
         Uuid first =
                 admin.createTopics(List.of(topic("reborn"))).topicId("reborn").get();
