@@ -580,7 +580,8 @@ public final class ProcessCluster implements AutoCloseable {
         HttpRequest.Builder request = HttpRequest.newBuilder()
                 .timeout(Await.TIMEOUT)
                 .header("Content-Type", "application/json")
-                .POST(HttpRequest.BodyPublishers.ofString(JSON.valueToTree(fields).toString()));
+                .POST(HttpRequest.BodyPublishers.ofString(
+                        JSON.valueToTree(fields).toString()));
         return send(id, "/api/v1/actions/" + action, request);
     }
 
