@@ -12,6 +12,7 @@ import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.node.storage.StartupException;
 import io.millrace.protocol.Version;
 import io.millrace.raft.log.storage.OutOfSpace;
+import io.millrace.requests.Apis;
 import io.millrace.requests.health.FileDescriptors;
 import io.millrace.requests.health.MemoryLimit;
 import io.millrace.requests.health.Readiness;
@@ -29,6 +30,7 @@ public final class Broker implements AutoCloseable {
 
     private final ActorSystem<?> system;
     private final MemoryPools memory;
+    private final CompletableFuture<Apis> apis;
     private final Readiness readiness;
     private final MetadataView metadata;
     private final CompletableFuture<Termination> termination;
@@ -85,6 +87,7 @@ public final class Broker implements AutoCloseable {
 
     private Broker(ActorSystem<?> system, ProcessResources resources) {
         this.memory = resources.memory;
+        this.apis = resources.apis;
         this.system = system;
         this.readiness = resources.readiness;
         this.metadata = resources.metadata;
@@ -152,6 +155,11 @@ public final class Broker implements AutoCloseable {
 
     MemoryPools memory() {
         return memory;
+    }
+
+    /** Returns the request layer of a started broker, for tests. */
+    Apis apis() {
+        return apis.join();
     }
 
     ActorSystem<?> system() {

@@ -149,6 +149,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         var unused = readiness.whenReady().thenRun(() -> resources.progress.onReady(system.executionContext()));
         ApiWiring api = new ApiWiring(context, resources, node, coordinators);
         this.health = api.health;
+        resources.apis.complete(api.apis);
         bindListeners(api.apis);
         resources.listeners.watchThreads(system);
         context.spawn(SystemActorWatcher.create(readiness.whenReady()), "system-watch");

@@ -29,6 +29,7 @@ import io.millrace.raft.log.table.LogBound;
 import io.millrace.raft.log.table.ReplicaTable;
 import io.millrace.raft.transport.PeerId;
 import io.millrace.raft.transport.PeerMessaging;
+import io.millrace.requests.Apis;
 import io.millrace.requests.health.Readiness;
 import io.millrace.requests.metrics.BrokerMetrics;
 import java.io.IOException;
@@ -37,6 +38,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -65,6 +67,9 @@ final class ProcessResources implements AutoCloseable {
     final MemoryPools memory = MemoryPools.forHeap(HeapBudget.heapBytes());
     final MetadataView metadata = new MetadataView();
     final BrokerLiveness liveness = new BrokerLiveness();
+
+    /** Completed before the listeners are bound. */
+    final CompletableFuture<Apis> apis = new CompletableFuture<>();
 
     /** The latest first. */
     private final Deque<Runnable> closers = new ArrayDeque<>();

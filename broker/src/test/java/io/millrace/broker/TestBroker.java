@@ -14,6 +14,7 @@ import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.Pem;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
+import io.millrace.requests.Apis;
 import io.millrace.testing.Await;
 import io.millrace.testing.ClusterLayout;
 import java.io.IOException;
@@ -171,6 +172,10 @@ public final class TestBroker implements AutoCloseable {
 
     public BrokerSettings settings() {
         return settings;
+    }
+
+    public Apis apis() {
+        return broker().apis();
     }
 
     public Broker broker() {

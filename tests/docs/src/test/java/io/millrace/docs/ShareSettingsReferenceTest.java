@@ -12,6 +12,8 @@ class ShareSettingsReferenceTest {
     void pageMatchesCatalog() throws IOException {
         Map<String, String> kafkaDefaults =
                 ShareSettings.of(ShareSettings.KAFKA).values();
+        Map<String, String> sqsDefaults =
+                ShareSettings.of(Map.of("defaults", "sqs")).values();
         StringBuilder page = new StringBuilder("# Share group settings\n\n")
                 .append(
                         "The guide to work queues shows how to [configure a group](../guides/queues.md#configure-a-group).\n\n");
@@ -23,6 +25,9 @@ class ShareSettingsReferenceTest {
                     .append("- Default: " + (byDefault.isEmpty() ? "none" : "`" + byDefault + "`") + "\n");
             if (!byDefault.equals(kafkaDefaults.get(setting.name()))) {
                 page.append("- Default in a Kafka client's group: `" + kafkaDefaults.get(setting.name()) + "`\n");
+            }
+            if (!byDefault.equals(sqsDefaults.get(setting.name()))) {
+                page.append("- Default in an SQS client's group: `" + sqsDefaults.get(setting.name()) + "`\n");
             }
             setting.kafkaAlias().ifPresent(alias -> page.append("- In Kafka: `" + alias + "`\n"));
             page.append('\n');

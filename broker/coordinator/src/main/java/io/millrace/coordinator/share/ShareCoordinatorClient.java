@@ -75,18 +75,25 @@ public final class ShareCoordinatorClient {
 
     /** Sends a command that creates its group if necessary. The first group also creates the internal topic. */
     public CompletionStage<ShareReply> sendOrCreate(ShareCommand.Builder command, long deadlineMillis) {
+        // The coordinator limits the wait of a heartbeat.
+        return sendOrCreate(command, command.hasHeartbeat() ? Long.MAX_VALUE : 0, deadlineMillis);
+    }
+
+    private CompletionStage<ShareReply> sendOrCreate(
+            ShareCommand.Builder command, long waitMillis, long deadlineMillis) {
         ShareCommand creating = command.setNonce(UUID.randomUUID().toString()).build();
-        // Only a heartbeat is deferred, and the coordinator limits its wait.
-        long waitMillis = creating.hasHeartbeat() ? Long.MAX_VALUE : 0;
         return coordinators
                 .ensureTopic(Math.max(1, deadlineMillis - gateway.nowMillis()))
                 .thenCompose(topic -> send(topic, creating, waitMillis, deadlineMillis));
     }
 
-    /** Leases at most 2,000 messages. If there are none, it waits for at most 2 s. */
+    /** Leases at most 2,000 messages. If there are none, it waits for at most 2 s. A poll creates its group. */
     public CompletionStage<ShareReply.Acquired> acquire(
             String group, ShareCommand.Acquire request, long waitMillis, long deadlineMillis) {
-        return send(command(group).setAcquire(request).build(), waitMillis, deadlineMillis)
+        ShareCommand.Builder command = command(group).setAcquire(request);
+        return (request.hasPoll()
+                        ? sendOrCreate(command, waitMillis, deadlineMillis)
+                        : send(command.build(), waitMillis, deadlineMillis))
                 .thenApply(ShareReply::getAcquired);
     }
 
@@ -215,7 +222,7 @@ public final class ShareCoordinatorClient {
     private static CommandKind kindOf(ShareCommand command) {
         return switch (command.getTypeCase()) {
             case DESCRIBE, LIST_GROUPS, LIST_MESSAGES, TRACE_MESSAGE, EXPORT_STATE, READ_COPY -> CommandKind.READ;
-            // A repeated ACQUIRE leases other messages, and the leases of the lost reply expire.
+            // Except for a poll, a repeated ACQUIRE leases other messages, and the leases of the lost reply expire.
             case HEARTBEAT, LEAVE, END_SESSION, ACQUIRE, ALTER, RESOLVE_DEAD_LETTERS, IMPORT_STATE ->
                 CommandKind.IDEMPOTENT_WRITE;
             // A repetition could settle a later delivery, undo the progress since a reset, or fail after a success.

@@ -44,6 +44,7 @@ final class ShareSimulation {
     private static final String GROUP = "g";
     private static final long TOPIC = 5;
     private static final int LEASE_MILLIS = 400;
+    private static final List<Integer> POLL_LEASE_MILLIS = List.of(0, 50, LEASE_MILLIS, 3 * LEASE_MILLIS);
     private static final int RETRIES = 2;
     private static final int RANGE = 2_000;
     private static final int BLOCKED_KEY = 9;
@@ -67,6 +68,7 @@ final class ShareSimulation {
         OMITS_MESSAGES_FROM_CHECKPOINTS,
         OVERTAKES_WITH_THE_SAME_PRODUCER_ID,
         IGNORES_KEYS,
+        DOES_NOT_STORE_LEASES_OF_POLLS(Scenario.POLLS),
         DOES_NOT_STORE_POSTPONEMENTS,
         DOES_NOT_STORE_LANE_APPENDS(Scenario.LANES),
         DOES_NOT_STORE_LANE_TRIMS(Scenario.LANES),
@@ -92,6 +94,8 @@ final class ShareSimulation {
         PLAIN,
         /** Bursts with levels and tenants. The settings change, and an expression's result differs between reads. */
         LANES,
+        /** Like LANES, and with polls that choose and change the durations of their leases. */
+        POLLS,
         /** One key never finishes a message, and has more of them than the group can track. */
         BLOCKED_KEY,
         /**
@@ -129,6 +133,11 @@ final class ShareSimulation {
         int scannedAtPoll = Integer.MAX_VALUE;
         long heldUntilMillis;
 
+        /** The poll that has seen the latest delivery, or empty, and since when. */
+        String pollId = "";
+
+        long polledAtMillis;
+
         History(MessageLocation location, long key, boolean poison) {
             this.location = location;
             this.key = key;
@@ -142,6 +151,7 @@ final class ShareSimulation {
     int deadLetters;
     int resets;
     int acknowledgedSuccessors;
+    int lateAcknowledgements;
     /** The deliveries that only postponements have made possible. */
     int postponedBeyondRetries;
 
@@ -166,7 +176,7 @@ final class ShareSimulation {
         int trackedMax =
                 switch (scenario) {
                     case PLAIN -> 30;
-                    case LANES -> network.pick(List.of(30, 80, TRACKED_MAX));
+                    case LANES, POLLS -> network.pick(List.of(30, 80, TRACKED_MAX));
                     case BLOCKED_KEY, FAILING_TENANTS -> TRACKED_MAX;
                 };
         this.coordinator = new SimulatedCoordinator<>(
@@ -203,6 +213,8 @@ final class ShareSimulation {
     private boolean isOmitted(StoredShareRecord record) {
         Status status = record.getTransition().getDelivery().getStatus();
         return (bug == Bug.DOES_NOT_STORE_LEASES && status == Status.LEASED)
+                || (bug == Bug.DOES_NOT_STORE_LEASES_OF_POLLS
+                        && record.getTransition().getDelivery().getIsPolled())
                 || (bug == Bug.DOES_NOT_STORE_SUCCESSORS
                         && record.getTransition().getDelivery().getIsSuccessor())
                 || (bug == Bug.DOES_NOT_STORE_POSTPONEMENTS
@@ -261,6 +273,9 @@ final class ShareSimulation {
             if (isNative(member)) {
                 acquire(member);
             }
+        }
+        if (scenario == Scenario.POLLS) {
+            IntStream.range(0, 3).forEach(i -> poll());
         }
         network.runFor(8_000);
         network.heal();
@@ -410,11 +425,86 @@ final class ShareSimulation {
                 });
     }
 
+    private void poll() {
+        long sentMillis = network.nowMillis();
+        String member = "poll" + network.random.nextLong();
+        int leaseMillis = network.pick(POLL_LEASE_MILLIS);
+        var command = ShareCommands.poll(GROUP, member, ShareCommands.subscribedTopic("t", TOPIC, starts.length), 6);
+        command.getAcquireBuilder().getPollBuilder().setLeaseMillis(leaseMillis);
+        if (network.chance(0.3)) {
+            command.getAcquireBuilder().getPollBuilder().putEndOffsets(0, starts[0]);
+        }
+        network.<ShareReply>call(
+                SimulatedNetwork.Delivery.REPEATED, respond -> coordinator.handle(command.build(), respond), reply -> {
+                    List<Lease> leases =
+                            reply.map(it -> Lease.listOf(it.getAcquired())).orElse(List.of());
+                    leases.forEach(lease -> onDelivery(lease, sentMillis, leaseMillis, member));
+                    leases.forEach(lease -> processPolled(member, lease, leaseMillis));
+                    network.within(60, this::poll);
+                });
+    }
+
+    /** Processes a message at once, unless an earlier one of its key has failed. The settlements follow in any order. */
+    private void processPolled(String member, Lease lease, int leaseMillis) {
+        History message = historyOf(lease.location());
+        boolean isNext = predecessorsOf(message).stream().allMatch(it -> it.processed || it.deadLettered);
+        check(isNext || isSuccessor(lease), message, "overtook an earlier message of its key");
+        boolean succeeds = isNext && !message.poison && network.chance(0.9);
+        message.processed |= succeeds;
+        network.within(network.chance(0.2) ? LEASE_MILLIS : 30, () -> {
+            if (succeeds) {
+                acknowledgePolled(member, lease, leaseMillis);
+            } else if (network.chance(0.7)) {
+                renewPolled(member, lease, network.pick(POLL_LEASE_MILLIS));
+            }
+        });
+    }
+
+    private void acknowledgePolled(String member, Lease lease, int leaseMillis) {
+        History message = historyOf(lease.location());
+        message.heldUntilMillis = message.pollId.equals(member) ? 0 : message.heldUntilMillis;
+        settlePolled(member, actionOn(lease, Action.ACKNOWLEDGE), () -> {
+            check(!message.deadLettered, message, "was acknowledged as a dead letter");
+            check(lease.deliveryCount() == message.latestCount, message, "was acknowledged after a redelivery");
+            message.acknowledged = true;
+            lateAcknowledgements += leaseMillis == 0 ? 1 : 0;
+            close(message);
+        });
+    }
+
+    private void renewPolled(String member, Lease lease, int leaseMillis) {
+        History message = historyOf(lease.location());
+        long untilMillis = network.nowMillis() + leaseMillis;
+        if (message.pollId.equals(member)) {
+            message.heldUntilMillis = Math.min(message.heldUntilMillis, untilMillis);
+        }
+        settlePolled(member, actionOn(lease, Action.RENEW).setLeaseMillis(leaseMillis), () -> {
+            if (message.pollId.equals(member)) {
+                message.heldUntilMillis = untilMillis;
+            }
+        });
+    }
+
+    private static ShareCommand.LeaseAction.Builder actionOn(Lease lease, Action action) {
+        return ShareCommands.leaseAction(
+                        lease.location().partition(), List.of(lease.location().offset()), action)
+                .setDeliveryCount(lease.deliveryCount());
+    }
+
+    private void settlePolled(String member, ShareCommand.LeaseAction.Builder action, Runnable onSuccess) {
+        ShareCommand command = ShareCommands.settle(GROUP, member, action).build();
+        network.<ShareReply>callUntilDone(respond -> coordinator.handle(command, respond), reply -> {
+            if (reply.getSettled().getNotLeased(0).getOffsetsCount() == 0) {
+                onSuccess.run();
+            }
+        });
+    }
+
     private void onAcquired(String member, ShareReply.Acquired acquired, long requestedMillis) {
         polls += acquired.getRunsCount() > 0 ? 1 : 0;
         List<List<Lease>> runs = new ArrayList<>();
         for (Lease lease : Lease.listOf(acquired)) {
-            onDelivery(lease, requestedMillis);
+            onDelivery(lease, requestedMillis, LEASE_MILLIS, "");
             if (!isSuccessor(lease)) {
                 runs.add(new ArrayList<>());
             }
@@ -437,7 +527,8 @@ final class ShareSimulation {
                 .toList();
     }
 
-    private void onDelivery(Lease lease, long requestedMillis) {
+    /** @param pollId empty for a member of the group */
+    private void onDelivery(Lease lease, long requestedMillis, int leaseMillis, String pollId) {
         History message = historyOf(lease.location());
         int count = lease.deliveryCount();
         check(requestedMillis <= message.closedAtMillis, message, "was delivered after it was finished or overtaken");
@@ -449,7 +540,17 @@ final class ShareSimulation {
             check(network.nowMillis() >= message.heldUntilMillis, message, "has two holders");
             message.latestCount = count;
             postponedBeyondRetries += count > RETRIES + 1 ? 1 : 0;
-            message.heldUntilMillis = requestedMillis + LEASE_MILLIS;
+            message.heldUntilMillis = requestedMillis + leaseMillis;
+            message.pollId = pollId;
+            message.polledAtMillis = network.nowMillis();
+        }
+        if (ordered && scenario == Scenario.POLLS) {
+            for (History other : logOf(message.location.partition(), message.location.offset())) {
+                boolean isPolled = !other.pollId.isEmpty()
+                        && other.polledAtMillis < requestedMillis
+                        && network.nowMillis() < other.heldUntilMillis;
+                check(other.key != message.key || !isPolled, message, "was delivered while a poll held its key");
+            }
         }
         if (!isSuccessor(lease)) {
             predecessorsOf(message).forEach(this::close);

@@ -60,6 +60,22 @@ class ShareSimulationTest {
         assertThat(resets).isGreaterThan(SEEDS.size());
     }
 
+    @Test
+    @Tag("seeds")
+    void pollsKeepTheirKeysForTheirOwnDurationsAndMayAcknowledgeLate() {
+        int late = 0;
+        for (int seed : Scale.CURRENT.seeds(200)) {
+            ShareSimulation simulation = new ShareSimulation(seed, Scenario.POLLS, ShareSimulation.Bug.NONE);
+            assertThatCode(() -> simulation.run(/* withResets= */ seed % 4 == 0))
+                    .as("seed %d", seed)
+                    .doesNotThrowAnyException();
+            late += simulation.lateAcknowledgements;
+        }
+        if (Scale.CURRENT.hasManySeeds()) {
+            assertThat(late).isPositive();
+        }
+    }
+
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     @Tag("mutants")

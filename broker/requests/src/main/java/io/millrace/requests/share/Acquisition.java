@@ -11,6 +11,7 @@ import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.MessageReader;
 import io.millrace.coordinator.share.protocol.Lease;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.errors.ApiException;
 import io.millrace.errors.RequestError;
@@ -71,6 +72,9 @@ final class Acquisition {
     /** The estimate that the quota was charged and that is not settled yet. One stage at a time accesses it. */
     private long prepaidBytes;
 
+    /** Null if the consumer is a member of the group. */
+    private ShareCommand.@Nullable Poll poll;
+
     Acquisition(
             ShareBackend backend,
             ShareSubscriber member,
@@ -88,6 +92,12 @@ final class Acquisition {
         this.executor = Tenant.current().on(backend.executor());
         this.throttle = backend.fetchQuota().of(caller.principal(), member.clientId());
         this.deadlineMillis = backend.deadline(caller, limits.waitMillis());
+    }
+
+    /** Like {@link #start}, for a consumer without a session. */
+    CompletionStage<List<Delivery>> startPoll(ShareCommand.Poll command) {
+        poll = command;
+        return start();
     }
 
     CompletionStage<List<Delivery>> start() {
@@ -168,7 +178,7 @@ final class Acquisition {
                 .map(SharedPartition::key)
                 .distinct()
                 .forEach(key -> request.addPartitions(CommonMessages.encode(key)));
-        return request.build();
+        return (poll == null ? request : request.setPoll(poll)).build();
     }
 
     /** Reads the records of new leases. */
@@ -178,9 +188,11 @@ final class Acquisition {
         }
         int bytesMax = Math.max(READ_BYTES_MIN, acquired.getSizeBytes());
         List<Lease> leases = Lease.listOf(acquired);
-        // A lease that expired during a slow download would use up a retry.
-        OptionalLong timeoutMillis = isTiered ? OptionalLong.of(acquired.getLeaseMillis() / 2) : OptionalLong.empty();
-        return awaitMemory(bytesMax, acquired.getLeaseMillis() / 4)
+        // A lease that expired during a slow download would use up a retry. One with the duration 0 expires anyway.
+        int usableMillis =
+                acquired.getLeaseMillis() == 0 ? ShareSettings.DEFAULT_LEASE_MILLIS : acquired.getLeaseMillis();
+        OptionalLong timeoutMillis = isTiered ? OptionalLong.of(usableMillis / 2) : OptionalLong.empty();
+        return awaitMemory(bytesMax, usableMillis / 4)
                 .thenComposeAsync(
                         reserved -> {
                             leases.sort(Acquisition::compare);
@@ -251,7 +263,11 @@ final class Acquisition {
             Lease lease = leases.get(i);
             Source source = new Source(lease.location().partition(), lease.keyRunOffset());
             if (brokenRuns.contains(source)) {
-                continue; // The coordinator takes it back together with the unread message before it.
+                // The coordinator takes a member's successor back together with the unread message before it.
+                if (poll != null) {
+                    unread.add(lease);
+                }
+                continue;
             }
             if (records.get(i) == MessageReader.Missing.DELETED) {
                 lost.add(lease);

@@ -135,6 +135,7 @@ public final class ShareAdminApi {
     CompletionStage<Void> checkChange(
             String group, Map<String, String> changes, List<String> reset, RequestContext caller) {
         ShareCoordinatorClient.validate(changes, reset);
+        ShareSettings.findLevel6Value(changes).ifPresent(backend::requireQueueOperations);
         boolean checksRights = !access.isSuperUser(caller) && !(changes.isEmpty() && reset.isEmpty());
         if (!checksRights && Collections.disjoint(changes.keySet(), ShareSettings.EXPRESSIONS)) {
             return CompletableFuture.completedFuture(null);

@@ -16,6 +16,7 @@ import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.coordinator.share.protocol.Lease;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.errors.ApiError;
 import io.millrace.errors.ApiException;
 import io.millrace.errors.GroupError;
@@ -35,6 +36,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
 
 /**
@@ -125,6 +127,31 @@ public final class ShareApi {
             RequestContext caller,
             ResponseMemoryPool.Reservation memory) {
         return memory.releaseOnFailure(newAcquisition(member, limits, caller, memory)::start);
+    }
+
+    /**
+     * Leases and reads messages for a consumer without a session, as Amazon SQS's ReceiveMessage does. It creates the
+     * group if necessary, and returns as soon as it has a message. The result is empty only if the wait has ended, or
+     * if the poll was cancelled. Even without a wait, it normally finds the records that were committed before the call.
+     *
+     * <p>Pass the result's member id to {@link #settle}, as the same principal. The leases may end in any order, also
+     * with key order. An acknowledgement succeeds after the lease has expired, unless the message has been delivered
+     * again or has become a dead letter. {@code LEASE_EXPIRED} is final: that delivery can no longer affect the
+     * message, which may be finished.
+     *
+     * <p>Needs feature level 6. Fails with {@code UNKNOWN_TOPIC}, and with the errors of {@link #heartbeat} and
+     * {@link #acquire}. While the wait lasts, it retries if the coordinator or a partition is unavailable.
+     *
+     * @param isCancelled whether the caller has gone away. The poll then ends within 2 s, and returns its leases without
+     *     counting the delivery. Use {@link #returnUnsent} for a result that has already been completed.
+     * @param memory an empty reservation, which holds the result's memory until the caller releases it
+     */
+    public CompletionStage<PollResult> poll(
+            PollRequest request,
+            BooleanSupplier isCancelled,
+            RequestContext caller,
+            ResponseMemoryPool.Reservation memory) {
+        return memory.releaseOnFailure(new Poller(this, backend, request, isCancelled, caller, memory)::start);
     }
 
     private Acquisition newAcquisition(
@@ -286,6 +313,12 @@ public final class ShareApi {
         }
     }
 
+    /** Authorizes a consumer of one topic, and returns that topic. */
+    TopicMetadata requireTopic(ShareSubscriber member, RequestContext caller) {
+        requireSubscriber(member, caller);
+        return backend.topics().topic(member.topics().get(0));
+    }
+
     private List<TopicMetadata> existingTopics(ShareSubscriber member, RequestContext caller) {
         requireSubscriber(member, caller);
         ClusterMetadata metadata = backend.topics().metadata();
@@ -358,7 +391,19 @@ public final class ShareApi {
         if (settlement.hasDelayMillis()) {
             converted.setDelayMillis(Integer.toUnsignedLong(settlement.getDelayMillis()));
         }
+        if (settlement.hasLeaseMillis()) {
+            backend.requireQueueOperations("lease_millis");
+            converted.setLeaseMillis(checkLeaseMillis(Integer.toUnsignedLong(settlement.getLeaseMillis())));
+        }
         return converted.build();
+    }
+
+    static int checkLeaseMillis(long millis) {
+        check(
+                millis >= 0 && millis <= ShareSettings.LEASE_MILLIS_MAX,
+                "lease_millis",
+                "is " + millis + ", but must be from 0 to " + ShareSettings.LEASE_MILLIS_MAX);
+        return (int) millis;
     }
 
     private void checkPostponement(Settlement settlement) {

@@ -73,7 +73,7 @@ class AcquisitionWindowTest {
 
     private static List<Delivery> deliveries(int count) {
         List<Lease> leases = IntStream.range(0, count)
-                .mapToObj(offset -> new Lease(new MessageLocation(PARTITION.key(), offset), 1, Lease.NO_KEY_RUN))
+                .mapToObj(offset -> new Lease(new MessageLocation(PARTITION.key(), offset), 1, Lease.NO_KEY_RUN, 0))
                 .toList();
         return List.of(new Delivery(PARTITION, leases, List.of(), 30_000));
     }

@@ -189,7 +189,10 @@ final class KafkaGroups {
             } else if (name.equals(HEARTBEAT)) {
                 timeouts.setHeartbeatMillis(Long.parseLong(value));
             } else if (name.equals(DELIVERY_LIMIT)) {
-                shareGroup(group).putSettings("max.retries", Long.toString(Long.parseLong(value) - 1));
+                long limit = Long.parseLong(value);
+                shareGroup(group)
+                        .putSettings(
+                                "max.retries", limit == Integer.MAX_VALUE ? "unlimited" : Long.toString(limit - 1));
             } else if (SHARE_SETTINGS.containsKey(name)) {
                 shareGroup(group).putSettings(SHARE_SETTINGS.get(name), value);
             } else if (isMillrace) {

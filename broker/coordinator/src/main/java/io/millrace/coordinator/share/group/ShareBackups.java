@@ -211,7 +211,7 @@ public final class ShareBackups {
         return switch (message.status()) {
             case LEASED ->
                 message.next(Status.AVAILABLE).setCount(message.delivery().getCount() - 1);
-            case DELAYED -> message.delivery().toBuilder();
+            case DELAYED -> message.delivery().toBuilder().clearMemberId();
             case FAILED, WRITING ->
                 message.next(Status.FAILED).setReason(message.delivery().getReason());
             case AVAILABLE, FINISHED, UNRECOGNIZED -> message.next(Status.AVAILABLE);

@@ -174,6 +174,22 @@ final class ShareGroup {
         return reply().setAcquired(leases.acquire(acquire, /* mayWait= */ true)).build();
     }
 
+    /** Does the work of a heartbeat without adding a member, and then acquires. Usually, only leases are written. */
+    ShareReply poll(ShareCommand.Acquire acquire) {
+        ShareCommand.Poll poll = acquire.getPoll();
+        if (state.header().getSettingsOnly()) {
+            useNativeDefaultsIfNew();
+            state.write(state.header().toBuilder()
+                    .putAllOverrides(new TreeMap<>(poll.getNewGroupSettingsMap()))
+                    .putAllOverrides(state.header().getOverridesMap()));
+        }
+        // Otherwise, the empty polls of two principals would replace each other as the consumer.
+        if (state.header().getConsumerHost().isEmpty()) {
+            state.recordConsumer(CommonMessages.decode(poll.getRunAs()), true);
+        }
+        return scans.subscribe(poll.getTopic()).map(ShareMessages::rejected).orElseGet(() -> acquire(acquire));
+    }
+
     ShareReply settle(ShareCommand command) {
         ShareReply reply = leases.settle(command);
         if (!reply.hasSettled() || !command.getSettle().hasAcquire()) {
@@ -225,7 +241,7 @@ final class ShareGroup {
         }
         // The consumer is recorded before the subscriptions. If one topic is rejected, the cursors of the earlier
         // topics remain, and their scans must run as this consumer.
-        recordConsumer(CommonMessages.decode(heartbeat.getRunAs()), !members.containsKey(memberId));
+        state.recordConsumer(CommonMessages.decode(heartbeat.getRunAs()), !members.containsKey(memberId));
         List<Long> topicIds = new ArrayList<>();
         for (ShareCommand.SubscribedTopic topic : heartbeat.getTopicsList()) {
             // The sender's metadata can be stale. The cursors of a deleted topic must not return.
@@ -283,22 +299,6 @@ final class ShareGroup {
     }
 
     /**
-     * Stores the group's <i>consumer</i>, which is the identity with which its scans and dead-letter writes run. It is
-     * the principal of the latest heartbeat. For the same principal, only a joining member updates the host. Otherwise,
-     * members on different hosts would cause a write with each heartbeat.
-     */
-    private void recordConsumer(RunAs runAs, boolean joins) {
-        StoredShareGroup.Builder header = state.header().toBuilder()
-                .setConsumer(runAs.owner().principal())
-                .setConsumerHost(runAs.host())
-                .setConsumerMechanism(runAs.mechanism());
-        if (!header.getConsumer().equals(state.header().getConsumer())
-                || (joins && !header.build().equals(state.header()))) {
-            state.write(header);
-        }
-    }
-
-    /**
      * Records the caller as the consumer of a group that has cursors but no consumer, as after a restore or an upgrade.
      * The scans and writes that the caller causes then count against its quotas.
      */
@@ -306,7 +306,7 @@ final class ShareGroup {
         if (!context.caller().exempt()
                 && !state.cursors.isEmpty()
                 && state.consumer().equals(RunAs.NONE)) {
-            recordConsumer(new RunAs(context.caller(), "", ""), true);
+            state.recordConsumer(new RunAs(context.caller(), "", ""), true);
         }
     }
 
@@ -388,6 +388,7 @@ final class ShareGroup {
             postponedScans.clear();
             if (isActive()) {
                 lanePlanner.checkAll();
+                leases.storeRemainingTimes();
             }
             backlog = isActive() ? BacklogReport.of(state, context.nowMillis()) : BacklogReport.EMPTY;
             isFull = isActive() && new MemoryBudget(state, context).isFull();
@@ -428,6 +429,7 @@ final class ShareGroup {
         chargeOwner();
         scans.startScans();
         charge(context.scans, scans.inFlightCount());
+        leases.endShortPolls(poll -> !scans.isCatchingUp(poll.getTopic().getId(), poll.getEndOffsetsMap()));
         for (String memberId : List.copyOf(joining)) {
             Session session = members.get(memberId);
             if (session == null || session.topicIds().stream().allMatch(scans::hasStartOffsets)) {

@@ -33,6 +33,7 @@ import io.millrace.coordinator.share.state.ShareGroupState;
 import io.millrace.errors.ApiError;
 import io.millrace.errors.GroupError;
 import io.millrace.errors.RequestError;
+import io.millrace.errors.TopicError;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.protocol.standby.ClusterRole;
@@ -188,7 +189,10 @@ public final class ShareStateMachine
             case HEARTBEAT -> decide(command, group -> group.heartbeat(command, isDeleted));
             case LEAVE -> decide(command, group -> group.leave(command.getLeave()));
             case END_SESSION -> decide(command, group -> group.leases.endSession(command.getEndSession()));
-            case ACQUIRE -> decide(command, group -> group.acquire(command.getAcquire()));
+            case ACQUIRE ->
+                command.getAcquire().hasPoll()
+                        ? poll(command)
+                        : decide(command, group -> group.acquire(command.getAcquire()));
             case SETTLE -> decide(command, group -> group.settle(command));
             case ALTER -> alter(command);
             case DESCRIBE -> decide(command, group -> group.describe(brokerId));
@@ -274,6 +278,14 @@ public final class ShareStateMachine
         return group == null ? create(command, action) : action.apply(group);
     }
 
+    /** The sender's metadata can be stale. A deleted topic must get neither a new group nor cursors. */
+    private ShareReply poll(ShareCommand command) {
+        ShareCommand.SubscribedTopic topic = command.getAcquire().getPoll().getTopic();
+        return isDeleted.test(topic.getId())
+                ? rejected(new TopicError.UnknownTopic(topic.getName()))
+                : decide(command, group -> group.poll(command.getAcquire()));
+    }
+
     /** Validates first, so that invalid settings create no group. */
     private ShareReply alter(ShareCommand command) {
         ShareCommand.Alter alter = command.getAlter();
@@ -345,6 +357,7 @@ public final class ShareStateMachine
         ShareGroup group = new ShareGroup(command.getGroup(), context);
         groups.put(command.getGroup(), group);
         var header = StoredShareGroup.newBuilder().putAllOverrides(command.getKafka() ? ShareSettings.KAFKA : Map.of());
+        header.putAllOverrides(new TreeMap<>(command.getAcquire().getPoll().getNewGroupSettingsMap()));
         group.state.write(ShareBackups.withSettings(header, command.getImportState())
                 .setSettingsOnly(settingsOnly)
                 .setOwner(context.caller().principal())

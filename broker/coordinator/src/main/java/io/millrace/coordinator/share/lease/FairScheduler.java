@@ -255,7 +255,7 @@ final class FairScheduler {
         batch.startSuccessors();
         Queue<OpenRun> open = new ArrayDeque<>();
         for (MessageRange first : batch.isFull() ? List.<MessageRange>of() : batch.chosen) {
-            if (KeyRuns.mayStartWith(first)) {
+            if (KeyRuns.mayStartWith(first, batch.isPoll())) {
                 open.add(new OpenRun(new ArrayList<>(List.of(first)), batch.laterWithKeyOf(first)));
             }
         }
@@ -263,7 +263,7 @@ final class FairScheduler {
             OpenRun run = open.remove();
             MessageRange next = run.later().hasNext() ? run.later().next() : null;
             if (next != null
-                    && KeyRuns.mayFollow(run.messages().get(run.messages().size() - 1), next)
+                    && KeyRuns.mayFollow(run.messages().get(run.messages().size() - 1), next, batch.isPoll())
                     && readable.test(next)
                     && batch.addSuccessor(run.messages(), next)) {
                 charge(FlowIndex.readAheadOf(next), 1);

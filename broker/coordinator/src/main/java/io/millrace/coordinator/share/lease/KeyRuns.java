@@ -21,25 +21,28 @@ import java.util.Set;
  *
  * <p>A run has only first attempts. If its consumer crashes, all of its messages use up one retry, and their further
  * attempts are separate. A message that crashes its consumers thus cannot turn the later ones into dead letters.
+ *
+ * <p>The run of a <i>poll</i> follows Amazon SQS instead. It may have retries, and its leases are independent: they
+ * are not stored as successors, and end in any order. {@link MessageIndex} blocks the key until the last one has ended.
  */
 final class KeyRuns {
     private KeyRuns() {}
 
     /** Returns whether a deliverable message may be the first of a run. */
-    static boolean mayStartWith(MessageRange first) {
-        return first.stored.getKeyHash() != 0 && isFirstAttempt(first);
+    static boolean mayStartWith(MessageRange first, boolean isPoll) {
+        return first.stored.getKeyHash() != 0 && mayJoin(first, isPoll);
     }
 
     /** Returns whether the next message of a key may follow the last one of a run. */
-    static boolean mayFollow(MessageRange last, MessageRange next) {
-        return isFirstAttempt(next)
+    static boolean mayFollow(MessageRange last, MessageRange next, boolean isPoll) {
+        return mayJoin(next, isPoll)
                 && FlowIndex.readAheadOf(next).equals(FlowIndex.readAheadOf(last)) // the same flow and partition
                 && next.stored.getOffset() > last.stored.getOffset();
     }
 
-    private static boolean isFirstAttempt(MessageRange message) {
+    private static boolean mayJoin(MessageRange message, boolean isPoll) {
         return message.status() == Status.AVAILABLE
-                && message.delivery().getCount() == 0
+                && (message.delivery().getCount() == 0 || isPoll)
                 && message.stored.getDeadLetterTopicId() == 0;
     }
 

@@ -117,9 +117,10 @@ final class LastAttempts {
     /**
      * Marks the holder of an expired lease as possibly hung, unless it is a Kafka consumer, whose leases have a session
      * id. A Kafka consumer fetches only when its application polls, so each request proves that it is not hung.
+     * The member id of a poll is never used again.
      */
     void onExpired(MessageRange leased) {
-        if (leased.delivery().getSessionId() == 0) {
+        if (leased.delivery().getSessionId() == 0 && !leased.delivery().getIsPolled()) {
             String memberId = leased.delivery().getMemberId();
             suspectUntilMillis.remove(memberId);
             suspectUntilMillis.put(

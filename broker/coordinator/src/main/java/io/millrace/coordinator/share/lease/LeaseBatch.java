@@ -133,11 +133,15 @@ final class LeaseBatch {
     boolean acceptsKeyRuns() {
         return request.getAcceptsKeyRuns()
                 && state.settings().keyOrdered()
-                && state.settings().retriesMax() > 0
+                && (state.settings().retriesMax() > 0 || isPoll())
                 && state.settings().ttlMillis() == 0
                 && state.settings().keyLeasesMax() == 0
                 && !isProbe
                 && state.index().redrivenCount() == 0;
+    }
+
+    boolean isPoll() {
+        return request.hasPoll();
     }
 
     /** Returns the messages after a chosen one that have its key, oldest first. */

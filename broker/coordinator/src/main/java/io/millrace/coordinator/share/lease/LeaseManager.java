@@ -34,6 +34,7 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
@@ -53,6 +54,9 @@ import java.util.function.Predicate;
  * <p>An AVAILABLE or DELAYED message also fails when its time to live ends. A consumer sees a lease only after its
  * commit, so a new coordinator cannot give the message, or the next one of its key, to a second consumer.
  *
+ * <p>A <i>poll</i> is a request without a session (docs/design/queues.md#polls). It may still acknowledge a message
+ * that has become AVAILABLE or DELAYED after its lease.
+ *
  * <p>Stored member ids include the principal; see {@link ShareContext#memberKey}.
  */
 public final class LeaseManager {
@@ -71,6 +75,12 @@ public final class LeaseManager {
 
     /** From this delivery count on, a postponed delivery repeats its count, so that the count cannot overflow. */
     private static final int POSTPONED_COUNT_MAX = 1 << 30;
+
+    /** How often the remaining time of a poll's lease is stored. A failover extends the lease by about this much. */
+    private static final long STORE_REMAINING_MILLIS = 300_000;
+
+    /** With unlimited retries, the delivery count stops here, so that it cannot overflow. */
+    private static final int DELIVERY_COUNT_MAX = 2_000_000_000;
 
     private static final OptionalLong GROUP_BACKOFF = OptionalLong.empty();
 
@@ -119,6 +129,9 @@ public final class LeaseManager {
     /** Leases messages. If there are none and the request may wait, it gets the next ones in {@link #serveWaiters}. */
     public ShareReply.Acquired acquire(Acquire command, boolean mayWait) {
         LeaseRequest request = LeaseRequest.of(context.memberKey(command.getMemberId()), command);
+        if (command.hasPoll() && state.index().holdsLeases(request.memberId())) {
+            return repeatLeases(request.memberId());
+        }
         // A replaced request returns only when its wait times out. Otherwise, two streams of one member would replace
         // each other's requests in a busy loop.
         var unused = waiters.removeIf(request.memberId(), request::replaces);
@@ -134,6 +147,52 @@ public final class LeaseManager {
             context.setDeferral(Optional.of(new Decision.Deferral(waiters.add(request), WAIT_MILLIS_MAX)));
         }
         return acquired;
+    }
+
+    /**
+     * Returns the leases of a poll whose reply was lost, for example in a failover. They would otherwise hide their
+     * messages for up to 12 hours.
+     */
+    private ShareReply.Acquired repeatLeases(String memberId) {
+        List<MessageRange> held =
+                state.index().leasedBy(memberId).stream().sorted().toList();
+        Map<MessageRange, List<MessageRange>> byOldestOfKey = new TreeMap<>();
+        held.forEach(range -> byOldestOfKey
+                .computeIfAbsent(state.index().oldestWithKeyOf(range), absent -> new ArrayList<>())
+                .add(range));
+        return acquired(
+                byOldestOfKey.values().stream().map(run -> run.get(0)).toList(),
+                byOldestOfKey.values().stream().filter(run -> run.size() > 1).toList());
+    }
+
+    /** Ends the wait of each poll that has end offsets, if the group has scanned up to them. */
+    public void endShortPolls(Predicate<ShareCommand.Poll> hasCaughtUp) {
+        // While serveWaiters has to continue, there may be messages for these polls.
+        if (serveAgainMillis == Long.MAX_VALUE) {
+            for (WaitingRequests.Waiter waiter : waiters.shortPolls()) {
+                if (hasCaughtUp.test(waiter.request().command().getPoll())) {
+                    endWaits(waiter.request().memberId(), request -> true);
+                }
+            }
+        }
+    }
+
+    /**
+     * Stores the remaining time of the polls' long leases, because a new coordinator starts each timer with the stored
+     * duration. A stored end time would need no writes, but a step of the clock would shorten the lease.
+     */
+    public void storeRemainingTimes() {
+        long nowMillis = context.nowMillis();
+        List<MessageRange> stale = state.ranges.stream()
+                .filter(range -> range.delivery().getIsPolled()
+                        && range.leasedAtMillis() + STORE_REMAINING_MILLIS <= nowMillis
+                        && range.dueMillis() > nowMillis)
+                .limit(EXPIRIES_PER_EVENT_MAX)
+                .toList();
+        for (MessageRange range : stale) {
+            int remainingMillis = (int) (range.dueMillis() - nowMillis);
+            state.transition(List.of(range), it -> it.delivery().toBuilder().setLeaseMillis(remainingMillis));
+        }
     }
 
     /**
@@ -203,20 +262,45 @@ public final class LeaseManager {
             }
         }
 
-        // A delivery is counted when it starts, and not when it fails. A message that crashes its consumers thus uses
-        // up its retries too.
-        state.transition(batch.chosen, message -> message.next(Status.LEASED)
-                .setCount(message.delivery().getCount() + 1)
-                .setMemberId(memberId)
-                .setSessionId(request.command().getSessionId())
-                .setLeaseMillis(state.settings().leaseMillis()));
+        if (batch.isPoll() && !batch.chosen.isEmpty()) {
+            state.recordConsumer(
+                    CommonMessages.decode(request.command().getPoll().getRunAs()), false);
+        }
+        state.transition(batch.chosen, message -> leased(message, request));
         long count = MessageRange.countMessages(batch.chosen);
         for (List<MessageRange> run : batch.keyRuns) {
-            state.leaseSuccessors(run);
+            if (batch.isPoll()) {
+                state.transition(run.subList(1, run.size()), message -> leased(message, request));
+            } else {
+                state.leaseSuccessors(run);
+            }
             count += run.size() - 1;
         }
         state.count(Outcome.DELIVERED, count);
         return acquired(batch.chosen, batch.keyRuns);
+    }
+
+    /**
+     * Returns the state of a new lease. A delivery is counted when it starts, and not when it fails. A message that
+     * crashes its consumers thus uses up its retries too.
+     */
+    private StoredDelivery.Builder leased(MessageRange message, LeaseRequest request) {
+        StoredDelivery before = message.delivery();
+        StoredDelivery.Builder lease = message.next(Status.LEASED)
+                .setCount(Math.min(before.getCount(), DELIVERY_COUNT_MAX - 1) + 1)
+                .setMemberId(request.memberId())
+                .setSessionId(request.command().getSessionId());
+        if (!request.command().hasPoll()) {
+            return lease.setLeaseMillis(state.settings().leaseMillis());
+        }
+        ShareCommand.Poll poll = request.command().getPoll();
+        boolean isFirst = before.getCount() == 0 || before.getFirstPollMillis() == 0;
+        return lease.setIsPolled(true)
+                .setFirstPollMillis(isFirst ? context.nowMillis() : before.getFirstPollMillis())
+                .setLeaseMillis(
+                        poll.hasLeaseMillis()
+                                ? poll.getLeaseMillis()
+                                : state.settings().pollLeaseMillis());
     }
 
     /** Removes what {@link LastAttempts} remembers about idle members. */
@@ -233,14 +317,22 @@ public final class LeaseManager {
     /** @param chosen includes the first message of each key run */
     private ShareReply.Acquired acquired(List<MessageRange> chosen, List<List<MessageRange>> keyRuns) {
         var acquired = ShareReply.Acquired.newBuilder()
-                .setLeaseMillis(state.settings().leaseMillis())
+                .setLeaseMillis(
+                        chosen.isEmpty()
+                                ? state.settings().leaseMillis()
+                                : chosen.get(0).delivery().getLeaseMillis())
                 .setReadCommitted(state.settings().readCommitted());
 
         Set<MessageRange> inKeyRuns = new HashSet<>();
         for (List<MessageRange> keyRun : keyRuns) {
             inKeyRuns.add(keyRun.get(0));
             ShareReply.LeaseRun.Builder run = addRun(acquired, keyRun.get(0)).setIsKeyRun(true);
-            keyRun.forEach(message -> addOffsets(acquired, run, message));
+            for (MessageRange message : keyRun) {
+                if (!continues(run, message)) {
+                    run = addRun(acquired, message).setIsKeyRun(true).setContinuesKeyRun(true);
+                }
+                addOffsets(acquired, run, message);
+            }
         }
         ShareReply.LeaseRun.Builder run = null;
         for (MessageRange message : chosen) {
@@ -257,8 +349,14 @@ public final class LeaseManager {
                 .setTopicId(first.stored.getTopicId())
                 .setPartition(first.stored.getPartition())
                 .setDeliveryCount(first.delivery().getCount())
+                .setFirstPollMillis(pollMillisOf(first))
                 .setDeadLetterTopicId(first.stored.getDeadLetterTopicId())
                 .setDeadLetterOffset(first.stored.getDeadLetterOffset());
+    }
+
+    /** Other consumers do not need the time, and their runs should not be split by it. */
+    private static long pollMillisOf(MessageRange leased) {
+        return leased.delivery().getIsPolled() ? leased.delivery().getFirstPollMillis() : 0;
     }
 
     private static void addOffsets(
@@ -273,6 +371,7 @@ public final class LeaseManager {
         return run.getTopicId() == message.stored.getTopicId()
                 && run.getPartition() == message.stored.getPartition()
                 && run.getDeliveryCount() == message.delivery().getCount()
+                && run.getFirstPollMillis() == pollMillisOf(message)
                 && run.getDeadLetterTopicId() == 0
                 && message.stored.getDeadLetterTopicId() == 0;
     }
@@ -525,6 +624,10 @@ public final class LeaseManager {
                 otherOffsets.add(action.getOffsets(i));
             }
         }
+        if (!otherOffsets.isEmpty()
+                && (action.getAction() == Action.ACKNOWLEDGE || action.getAction() == Action.LOST)) {
+            moveEndedLeases(memberId, action, otherOffsets, ranges);
+        }
         if (action.getAction() == Action.ACKNOWLEDGE && state.settings().keyOrdered()) {
             for (MessageRange successor : KeyRuns.outOfOrder(ranges, state.index())) {
                 ranges.remove(successor);
@@ -533,6 +636,21 @@ public final class LeaseManager {
         }
         int named = action.getOffsetsCount() - otherOffsets.size();
         return new Held(ranges, ascends && named > 0 && named == MessageRange.countMessages(ranges), otherOffsets);
+    }
+
+    /** Removes the offsets that a poll may finish after the end of its leases, and adds their ranges to the held ones. */
+    private void moveEndedLeases(String memberId, LeaseAction action, List<Long> offsets, Set<MessageRange> held) {
+        Map<Long, MessageRange> ended = new HashMap<>();
+        for (MessageRange range : state.index().endedLeasesOf(memberId)) {
+            // The count is lower than that of the delivery if the circuit breaker was open when the lease ended.
+            if (range.partition().equals(partitionOf(action))
+                    && (action.getDeliveryCount() == 0
+                            || action.getDeliveryCount() >= range.delivery().getCount())) {
+                range.messages.forEach(message -> ended.put(message.getOffset(), range));
+            }
+        }
+        offsets.stream().map(ended::get).filter(Objects::nonNull).forEach(held::add);
+        offsets.removeIf(ended::containsKey);
     }
 
     /**
@@ -598,14 +716,10 @@ public final class LeaseManager {
                 state.transition(held, message -> failed(message, reason.isEmpty() ? "rejected" : reason));
                 breaker.record(true, held);
             }
-            // Writing the LEASED state again restarts the timer of the lease. A Kafka client is sent the current
-            // duration with each renewal. A native client knows only the original one, so its lease keeps that.
+            // Writing the LEASED state again restarts the timer of the lease.
             case RENEW ->
                 state.transition(held, message -> message.delivery().toBuilder()
-                        .setLeaseMillis(
-                                kafka
-                                        ? state.settings().leaseMillis()
-                                        : message.delivery().getLeaseMillis()));
+                        .setLeaseMillis(renewedMillis(message.delivery(), action, kafka)));
             case RETURN -> returnUncounted(held);
             case POSTPONE -> postpone(held, action.getDelayMillis());
             case UNREADABLE -> {
@@ -631,6 +745,17 @@ public final class LeaseManager {
             }
             state.write(ShareGroupState.newRecord().setReceipt(receipt));
         }
+    }
+
+    /**
+     * Returns the duration of a renewed lease. A Kafka client is sent the group's current duration with each renewal. A
+     * native client knows only the original one, so its lease keeps that. The lease of a poll does not store it.
+     */
+    private int renewedMillis(StoredDelivery lease, LeaseAction action, boolean kafka) {
+        if (action.hasLeaseMillis()) {
+            return action.getLeaseMillis();
+        }
+        return kafka || lease.getIsPolled() ? state.settings().leaseMillis() : lease.getLeaseMillis();
     }
 
     /**
@@ -711,15 +836,21 @@ public final class LeaseManager {
                         .mapToLong(MessageRange::size)
                         .sum());
         state.transition(held, message -> {
-            int count = message.delivery().getCount();
+            StoredDelivery lease = message.delivery();
+            int count = lease.getCount();
+            String lateMemberId = lease.getIsPolled() ? lease.getMemberId() : "";
             if (breaker.isOpen()) {
                 // During an outage every message fails, so the failure does not use up a retry.
                 return delayed(message, Math.max(delayMillis.orElse(0), pauseMillis))
+                        .setMemberId(lateMemberId)
                         .setCount(count - 1);
             }
+            // A consumer that chooses the duration 0 wants the message to be available at once.
+            long backoffMillis = lease.getLeaseMillis() == 0 ? 0 : settings.backoffAfter(message.attempts());
             return message.attempts() > settings.retriesMax()
                     ? failed(message, reason)
-                    : delayed(message, delayMillis.orElse(settings.backoffAfter(message.attempts())))
+                    : delayed(message, delayMillis.orElse(backoffMillis))
+                            .setMemberId(lateMemberId)
                             .setFailedAlone(failedAlone);
         });
     }
@@ -752,7 +883,8 @@ public final class LeaseManager {
             leased.forEach(lastAttempts::onExpired);
             retry(leased, GROUP_BACKOFF, "the lease expired with no retries left", false);
         }
-        state.transition(retried, message -> message.next(Status.AVAILABLE));
+        state.transition(retried, message -> message.next(Status.AVAILABLE)
+                .setMemberId(message.delivery().getMemberId()));
         state.transition(outlived, message -> failed(message, "the time to live expired"));
     }
 }

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
@@ -42,6 +43,9 @@ public final class WaitingRequests {
     private final Map<WaitId, Waiter> byId = new HashMap<>();
     private final Map<String, List<Waiter>> byMember = new HashMap<>();
 
+    /** The polls that wait only until the group has scanned up to their end offsets, oldest first. */
+    private final Map<WaitId, Waiter> shortPolls = new LinkedHashMap<>();
+
     WaitingRequests(ShareGroupState state, ShareContext context) {
         this.state = state;
         this.context = context;
@@ -55,6 +59,9 @@ public final class WaitingRequests {
                 && state.memory.check(GroupMemory.Part.WAITS, bytesOf(request)).isEmpty()) {
             state.memory.add(GroupMemory.Part.WAITS, bytesOf(request));
             byId.put(waiter.id(), waiter);
+            if (request.command().getPoll().getEndOffsetsCount() > 0) {
+                shortPolls.put(waiter.id(), waiter);
+            }
             byMember.computeIfAbsent(request.memberId(), absent -> new ArrayList<>(1))
                     .add(waiter);
         }
@@ -65,6 +72,7 @@ public final class WaitingRequests {
     void remove(WaitId id) {
         Waiter waiter = byId.remove(id);
         if (waiter != null) {
+            shortPolls.remove(id);
             state.memory.add(GroupMemory.Part.WAITS, -bytesOf(waiter.request()));
             byMember.computeIfPresent(waiter.request().memberId(), (member, waiters) -> {
                 waiters.removeIf(other -> other.id().equals(id));
@@ -80,6 +88,11 @@ public final class WaitingRequests {
                 .toList();
         removed.forEach(waiter -> remove(waiter.id()));
         return removed;
+    }
+
+    /** Returns a copy of the waiting polls that have end offsets. */
+    List<Waiter> shortPolls() {
+        return shortPolls.isEmpty() ? List.of() : List.copyOf(shortPolls.values());
     }
 
     /** Returns how many members would share a message: those that wait, and the given one. */
@@ -126,8 +139,10 @@ public final class WaitingRequests {
     private static long bytesOf(LeaseRequest request) {
         return FIXED_BYTES
                 + 2 * StateBytes.of(request.memberId())
+                + 4L * request.command().getPoll().getSerializedSize()
                 + (long) BYTES_PER_TOPIC_OR_PARTITION
                         * (request.command().getTopicIdsCount()
-                                + request.command().getPartitionsCount());
+                                + request.command().getPartitionsCount()
+                                + request.command().getPoll().getEndOffsetsCount());
     }
 }

@@ -34,6 +34,9 @@ import org.jspecify.annotations.Nullable;
  * @param startAgeMillis the duration of {@code by_duration}, or else 0
  * @param deadLetterTopic the topic for dead letters in Kafka's format (KIP-1191), or empty
  * @param keyLeasesMax 0 if the leases of a fairness key are not limited
+ * @param leaseMillis the duration of a member's lease, which is never 0
+ * @param pollLeaseMillis the duration of a poll's lease, unless the poll names one
+ * @param retriesMax {@link Integer#MAX_VALUE} if retries are unlimited
  * @param ttlMillis 0 if messages do not expire
  * @param breakerPercent 0 if the circuit breaker is off
  */
@@ -56,6 +59,7 @@ public record ShareSettings(
         boolean strictPriority,
         int keyLeasesMax,
         int leaseMillis,
+        int pollLeaseMillis,
         int retriesMax,
         boolean isolatesLastAttempt,
         long backoffMillis,
@@ -72,6 +76,11 @@ public record ShareSettings(
     /** The override of a group that a Kafka client has created. */
     public static final Map<String, String> KAFKA = Map.of("defaults", "kafka");
 
+    /** The longest lease, 12 hours. */
+    public static final int LEASE_MILLIS_MAX = 43_200_000;
+
+    public static final int DEFAULT_LEASE_MILLIS = 30_000;
+
     private static final String BY_DURATION = "by_duration:";
 
     private static final long DAY_MILLIS = 86_400_000;
@@ -85,9 +94,21 @@ public record ShareSettings(
                     ? Optional.of(text)
                     : Optional.empty());
 
+    private static final TextType<Long> LEASE_DURATION = TextType.of(
+            SettingType.Kind.INT,
+            "0, or a whole number from 100 to " + LEASE_MILLIS_MAX,
+            text -> wholeNumbers(0, LEASE_MILLIS_MAX).parser().apply(text).filter(ms -> ms == 0 || ms >= 100));
+    private static final TextType<Long> RETRY_LIMIT = new TextType<>(
+            SettingType.Kind.INT,
+            "a whole number from 0 to 1000000, or unlimited",
+            text -> text.equals(TextType.UNLIMITED)
+                    ? Optional.of((long) Integer.MAX_VALUE)
+                    : wholeNumbers(0, 1_000_000).parser().apply(text),
+            limit -> limit == Integer.MAX_VALUE ? TextType.UNLIMITED : limit.toString());
+
     private static final List<Setting<?>> DEFINED = new ArrayList<>();
-    private static final Setting<String> DEFAULTS =
-            define("defaults", null, oneOf("millrace", "kafka"), "millrace", "Which defaults the other settings have.");
+    private static final Setting<String> DEFAULTS = define(
+            "defaults", null, oneOf("millrace", "kafka", "sqs"), "millrace", "Which defaults the other settings have.");
     private static final Setting<String> ORDERING =
             define("ordering", null, oneOf("none", "key"), "none", "Whether each key is delivered in order.");
     private static final Setting<String> START = define(
@@ -171,15 +192,17 @@ public record ShareSettings(
     private static final Setting<Long> LEASE = define(
             "lease.ms",
             "share.record.lock.duration.ms",
-            wholeNumbers(100, DAY_MILLIS / 2),
-            "30000",
-            "The duration of a lease. Automatic renewal needs 1000 or more.");
+            LEASE_DURATION,
+            String.valueOf(DEFAULT_LEASE_MILLIS),
+            "The duration of a lease. Automatic renewal needs 1000 or more. With 0, a message that an SQS client receives"
+                    + " is available again at once, and other consumers get the default.");
     private static final Setting<Long> RETRIES = define(
             "max.retries",
             "share.delivery.count.limit",
-            wholeNumbers(0, 1_000_000),
+            RETRY_LIMIT,
             "15",
-            "The number of deliveries after the first. Kafka's config also counts the first.");
+            "The number of deliveries after the first. Kafka's config also counts the first, and shows unlimited as"
+                    + " 2147483647.");
     private static final Setting<Boolean> ISOLATED = define(
             "last.retry.isolated",
             null,
@@ -233,6 +256,9 @@ public record ShareSettings(
             BACKOFF_MAX.name(),
             "30000");
 
+    private static final Map<String, String> SQS_DEFAULTS =
+            Map.of(RETRIES.name(), TextType.UNLIMITED, BACKOFF.name(), "0", ISOLATED.name(), "false");
+
     public static final ShareSettings DEFAULT = of(Map.of());
 
     /**
@@ -244,7 +270,9 @@ public record ShareSettings(
         SortedMap<String, String> all = new TreeMap<>();
         DEFINED.forEach(setting -> all.put(setting.name(), setting.defaultText().orElseThrow()));
         all.putAll(overrides.entrySet().containsAll(KAFKA.entrySet()) ? KAFKA_DEFAULTS : Map.of());
+        all.putAll("sqs".equals(overrides.get(DEFAULTS.name())) ? SQS_DEFAULTS : Map.of());
         all.putAll(overrides);
+        int leaseMillis = get(all, LEASE).intValue();
         String start = all.getOrDefault(START.name(), "");
         long startPosition =
                 switch (start) {
@@ -270,7 +298,8 @@ public record ShareSettings(
                 new Classification(get(all, LEVEL), get(all, FAIRNESS)),
                 get(all, STRICT),
                 get(all, FAIRNESS).isEmpty() ? 0 : get(all, KEY_LEASES_MAX).intValue(),
-                get(all, LEASE).intValue(),
+                leaseMillis == 0 ? DEFAULT_LEASE_MILLIS : leaseMillis,
+                leaseMillis,
                 get(all, RETRIES).intValue(),
                 get(all, ISOLATED),
                 get(all, BACKOFF),
@@ -296,6 +325,17 @@ public record ShareSettings(
         } catch (ApiException e) {
             return Optional.of(e.error());
         }
+    }
+
+    /**
+     * Returns a change, as {@code name=value}, whose value needs feature level 6. A coordinator of release 3.0.0 would
+     * regard a group with that value as damaged.
+     */
+    public static Optional<String> findLevel6Value(Map<String, String> changes) {
+        return changes.entrySet().stream()
+                .map(change -> change.getKey() + "=" + change.getValue())
+                .filter(change -> change.matches("defaults=sqs|max\\.retries=unlimited|lease\\.ms=0+"))
+                .findFirst();
     }
 
     /** Returns whether a change sets dead.letter.topic or turns on copying, which makes its caller their author. */

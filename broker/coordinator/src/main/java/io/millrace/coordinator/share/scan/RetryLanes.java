@@ -114,6 +114,7 @@ public final class RetryLanes {
         return new Destination(
                 range.partition(),
                 new Lane.Id(Kind.LEVEL, range.stored.getLevel(), "", 0, retryAtMillis),
-                range.next(Status.AVAILABLE).build());
+                // Retries with different times of their first poll could not share a chunk.
+                range.next(Status.AVAILABLE).clearFirstPollMillis().build());
     }
 }

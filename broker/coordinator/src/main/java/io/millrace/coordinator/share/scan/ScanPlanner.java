@@ -299,6 +299,20 @@ public final class ScanPlanner {
         return cursor.clearRedrivenOffsets().addAllRedrivenOffsets(ahead);
     }
 
+    /**
+     * Returns whether a scan in flight may find messages of a topic that exist already.
+     *
+     * @param endOffsets where each partition ended at the time in question
+     */
+    public boolean isCatchingUp(long topicId, Map<Integer, Long> endOffsets) {
+        return inFlight.values().stream()
+                .filter(scan -> cursorKeyOf(scan).topicId() == topicId)
+                .anyMatch(scan -> scan.redrivenTopicId() != 0
+                        || !scan.offsets().isEmpty()
+                        || scan.offset()
+                                < endOffsets.getOrDefault(scan.partition().partition(), 0L));
+    }
+
     public int inFlightCount() {
         return inFlight.size();
     }

@@ -24,7 +24,8 @@ import org.jspecify.annotations.Nullable;
  * state.
  *
  * <p>With key ordering, an available message is deliverable only if it is the oldest unfinished one of its key. A
- * message that is leased, waits for a retry or is becoming a dead letter therefore blocks exactly its own key.
+ * message that is leased, waits for a retry or is becoming a dead letter therefore blocks exactly its own key. The
+ * leases in the key run of a poll end in any order, so each of them blocks the earlier messages of its key too.
  */
 public final class MessageIndex {
 
@@ -57,6 +58,11 @@ public final class MessageIndex {
     /** The tracked messages of each key hash, by sequence. Empty without key ordering. */
     private final Map<Long, ArrayDeque<MessageRange>> byKey = new HashMap<>();
 
+    /** The number of leases that polls hold, for each key hash in {@link #byKey}. */
+    private final Map<Long, Integer> polledLeasesByKey = new HashMap<>();
+
+    private final Map<String, Set<MessageRange>> endedLeasesByMember = new HashMap<>();
+
     private final ShareSettings settings;
 
     MessageIndex(ShareSettings settings) {
@@ -83,6 +89,11 @@ public final class MessageIndex {
     /** Returns a member's leases, oldest first. */
     public Collection<MessageRange> leasedBy(String memberId) {
         return leasesByMember.getOrDefault(memberId, Set.of());
+    }
+
+    /** Returns the messages that a poll may still acknowledge, although its leases have ended. */
+    public Collection<MessageRange> endedLeasesOf(String memberId) {
+        return endedLeasesByMember.getOrDefault(memberId, Set.of());
     }
 
     public int leaseCount() {
@@ -152,6 +163,9 @@ public final class MessageIndex {
             message.leasedAtMillis = leasedAtMillis;
             timers.schedule(message, dueMillis);
         }
+        if (message.delivery.getIsPolled()) {
+            updateOldestWithKeyOf(message);
+        }
     }
 
     /** Replaces a range with its parts, which keep its times. */
@@ -169,12 +183,27 @@ public final class MessageIndex {
     }
 
     void transition(MessageRange message, StoredDelivery delivery, long nowMillis) {
+        boolean wasPolled = message.delivery.getIsPolled();
         unlink(message);
         message.delivery = delivery;
         link(message, nowMillis);
         if (message.status() == Status.FINISHED) {
             forget(message, nowMillis);
+        } else if (wasPolled) {
+            updateOldestWithKeyOf(message);
         }
+    }
+
+    /** Blocks or unblocks the oldest message of a key, after a lease of a poll has started or ended. */
+    private void updateOldestWithKeyOf(MessageRange message) {
+        ArrayDeque<MessageRange> sameKey = withKeyOf(message);
+        if (sameKey != null && sameKey.getFirst().status() == Status.AVAILABLE) {
+            setDeliverable(sameKey.getFirst(), !isKeyPolled(message));
+        }
+    }
+
+    private boolean isKeyPolled(MessageRange message) {
+        return !polledLeasesByKey.isEmpty() && polledLeasesByKey.containsKey(message.stored.getKeyHash());
     }
 
     private void forget(MessageRange message, long nowMillis) {
@@ -195,10 +224,15 @@ public final class MessageIndex {
         long expiryMillis = settings.ttlMillis() == 0
                 ? Long.MAX_VALUE
                 : Math.min(message.stored.getTimestampMillis(), Long.MAX_VALUE / 2) + settings.ttlMillis();
+        if (message.acceptsLateAcknowledgement()) {
+            endedLeasesByMember
+                    .computeIfAbsent(message.delivery.getMemberId(), absent -> new LinkedHashSet<>())
+                    .add(message);
+        }
         switch (message.status()) {
             case AVAILABLE -> {
                 ArrayDeque<MessageRange> sameKey = withKeyOf(message);
-                if (sameKey == null || sameKey.getFirst().equals(message)) {
+                if (sameKey == null || (sameKey.getFirst().equals(message) && !isKeyPolled(message))) {
                     setDeliverable(message, true);
                 }
                 timers.schedule(message, expiryMillis);
@@ -228,6 +262,9 @@ public final class MessageIndex {
 
     private void unlink(MessageRange message) {
         timers.schedule(message, Long.MAX_VALUE);
+        if (message.acceptsLateAcknowledgement()) {
+            remove(endedLeasesByMember, message.delivery.getMemberId(), message);
+        }
         switch (message.status()) {
             case AVAILABLE -> setDeliverable(message, false);
             case LEASED -> removeLease(message);
@@ -275,6 +312,10 @@ public final class MessageIndex {
     private void countLease(MessageRange range, int sign) {
         leaseCount += sign * range.size();
         flows.countLease(range, sign);
+        if (range.delivery.getIsPolled() && withKeyOf(range) != null) {
+            polledLeasesByKey.merge(
+                    range.stored.getKeyHash(), sign, (old, added) -> old + added == 0 ? null : old + added);
+        }
         if (settings.isIsolated(range.delivery, 0)) {
             lastAttemptsByMember.merge(
                     range.delivery.getMemberId(), sign, (old, added) -> old + added == 0 ? null : old + added);

@@ -137,7 +137,14 @@ public final class MessageRange implements Comparable<MessageRange> {
                 .setStatus(status)
                 .setCount(delivery.getCount())
                 .setPostponements(delivery.getPostponements())
-                .setFailedAlone(delivery.getFailedAlone());
+                .setFailedAlone(delivery.getFailedAlone())
+                .setFirstPollMillis(delivery.getFirstPollMillis());
+    }
+
+    /** Returns whether the lease of a poll has ended, and the messages have not been delivered or failed since. */
+    public boolean acceptsLateAcknowledgement() {
+        return (status() == StoredDelivery.Status.AVAILABLE || status() == StoredDelivery.Status.DELAYED)
+                && !delivery.getMemberId().isEmpty();
     }
 
     /**

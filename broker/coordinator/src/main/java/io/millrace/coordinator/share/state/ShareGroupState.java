@@ -203,6 +203,22 @@ public final class ShareGroupState {
                 new Owner(header.getConsumer(), false), header.getConsumerHost(), header.getConsumerMechanism());
     }
 
+    /**
+     * Stores the group's <i>consumer</i>, which is the identity with which its scans and dead-letter writes run. It is
+     * the principal of the latest heartbeat, or of a later poll that got messages. For the same principal, only a
+     * joining member updates the host. Otherwise, members on different hosts would cause a write with each heartbeat.
+     */
+    public void recordConsumer(RunAs runAs, boolean joins) {
+        StoredShareGroup.Builder changed = header.toBuilder()
+                .setConsumer(runAs.owner().principal())
+                .setConsumerHost(runAs.host())
+                .setConsumerMechanism(runAs.mechanism());
+        if (!changed.getConsumer().equals(header.getConsumer())
+                || (joins && !changed.build().equals(header))) {
+            write(changed);
+        }
+    }
+
     /** Returns the user that last set dead.letter.topic or turned on copying, if the topic and the user are known. */
     public Optional<RunAs> deadLetterAuthor() {
         StoredDeadLetterAuthor author = header.getDeadLetterAuthor();
@@ -533,8 +549,7 @@ public final class ShareGroupState {
                 run = byDelivery.computeIfAbsent(next.apply(message).build(), it -> StoredTransition.newBuilder()
                         .setDelivery(it));
             }
-            InvariantViolation.check(
-                    mayEnter(message, run.getDelivery().getStatus()), name, "a message follows its life cycle");
+            InvariantViolation.check(mayEnter(message, run.getDelivery()), name, "a message follows its life cycle");
             addSequences(message, run);
             if (run.getDelivery().getStatus() == Status.FAILED) {
                 split(message, position -> true); // Each dead letter can have another outcome.
@@ -571,11 +586,12 @@ public final class ShareGroupState {
      * Returns whether a transition is legal; see the diagram in {@code LeaseManager}. The callers take their messages
      * from the index, so an illegal transition is always a bug, and cannot be caused by the contents of the log.
      */
-    private boolean mayEnter(MessageRange message, Status next) {
+    private boolean mayEnter(MessageRange message, StoredDelivery delivery) {
+        Status next = delivery.getStatus();
         return switch (message.status()) {
             case AVAILABLE ->
                 next == Status.LEASED
-                        ? index().oldestWithKeyOf(message).equals(message)
+                        ? isNextOfKey(message, delivery)
                         : next == Status.DELAYED || next == Status.FAILED;
             case LEASED -> next != Status.WRITING && next != Status.FINISHED;
             case DELAYED -> next == Status.AVAILABLE || next == Status.FAILED;
@@ -585,9 +601,17 @@ public final class ShareGroupState {
         };
     }
 
+    /** Returns whether a message is the oldest of its key, or joins the key run of the poll that holds the oldest. */
+    private boolean isNextOfKey(MessageRange message, StoredDelivery lease) {
+        MessageRange oldest = index().oldestWithKeyOf(message);
+        return oldest.equals(message)
+                || (oldest.delivery.getIsPolled()
+                        && oldest.delivery.getMemberId().equals(lease.getMemberId()));
+    }
+
     private static boolean mayFinish(MessageRange message, ShareEffect.Outcome outcome) {
         return switch (outcome) {
-            case ACKNOWLEDGED -> message.status() == Status.LEASED;
+            case ACKNOWLEDGED -> message.status() == Status.LEASED || message.acceptsLateAcknowledgement();
             case DISCARDED -> message.status() == Status.FAILED;
             case DEAD_LETTERED -> message.status() == Status.WRITING;
             case LOST -> true;

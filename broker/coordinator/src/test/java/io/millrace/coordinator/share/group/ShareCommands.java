@@ -67,6 +67,18 @@ public final class ShareCommands {
                         .setSessionId(session));
     }
 
+    /** Returns a poll that accepts key runs, and creates its group with SQS's defaults. */
+    public static ShareCommand.Builder poll(String group, String member, SubscribedTopic topic, int count) {
+        ShareCommand.Builder command =
+                acquire(group, member, topic.getId(), count, 0).setNonce("n");
+        command.getAcquireBuilder()
+                .setAcceptsKeyRuns(true)
+                .getPollBuilder()
+                .setTopic(topic)
+                .putNewGroupSettings("defaults", "sqs");
+        return command;
+    }
+
     public static LeaseAction.Builder leaseAction(PartitionKey partition, List<Long> offsets, Action action) {
         return LeaseAction.newBuilder()
                 .setPartition(CommonMessages.encode(partition))

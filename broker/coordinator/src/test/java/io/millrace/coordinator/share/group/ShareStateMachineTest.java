@@ -1326,6 +1326,213 @@ class ShareStateMachineTest {
         assertThat(groupNames()).isEmpty();
     }
 
+    @Test
+    void pollCreatesItsGroupAndThenWritesNothingWhileItIsEmpty() {
+        assertThat(poll("first", 10, 1_000)).isEmpty();
+        int records = log.size();
+        long memberBytes = machine.capacities().get(1).used();
+
+        for (int i = 0; i < 2_000; i++) {
+            caller = new Owner("User:" + i % 2, false);
+            send(pollCommand("p" + i, 10));
+            advance(100);
+        }
+
+        assertThat(log).hasSize(records);
+        assertThat(machine.capacities().get(1).used()).isEqualTo(memberBytes);
+        assertThat(describe("g").getMembersList()).isEmpty();
+        assertThat(describe("g").getSettingsMap()).containsEntry("max.retries", "unlimited");
+    }
+
+    @Test
+    void shortPollWaitsOnlyUntilTheGroupHasScannedItsEndOffsets() {
+        send(ShareCommands.alter("g", Map.of("filter", "false")));
+        poll("first", 1, 1_000);
+        ShareCommand.Builder command = pollCommand("p", 1);
+        command.getAcquireBuilder().getPollBuilder().putEndOffsets(0, 0);
+        assertThat(machine.handle(command.build(), caller, now).deferral()).isEmpty();
+
+        command.getAcquireBuilder().getPollBuilder().putEndOffsets(0, 2);
+        Supplier<List<Long>> offsets = await(command);
+        produce(0, 1); // The filter skips this record and the next one.
+        send(new ShareResult.Scanned("g", ((ShareEffect.Scan) effects.remove(0)).id(), List.of(), 1, 0));
+        assertThat(completions).isEmpty();
+        produce(0, 1);
+        send(new ShareResult.Scanned("g", ((ShareEffect.Scan) effects.remove(0)).id(), List.of(), 2, 0));
+
+        assertThat(completions).hasSize(1);
+        assertThat(offsets.get()).isEmpty();
+    }
+
+    @Test
+    void thousandsOfPollsWaitAndEachGetsAMessage() {
+        poll("first", 1, 1_000);
+        List<Supplier<List<Long>>> polls = IntStream.range(0, 3_000)
+                .mapToObj(i -> await(pollCommand("p" + i, 1)))
+                .toList();
+
+        produce(0, 3_000);
+        completeScans();
+
+        assertThat(completions).hasSize(3_000);
+        assertThat(polls.get(2_999).get()).containsExactly(2_999L);
+    }
+
+    @Test
+    void failoversNeitherShortenNorRestartTheLongLeaseOfAPoll() {
+        int hour = 3_600_000;
+        produce(0, 1);
+        poll("a", 1, 12 * hour);
+
+        for (int i = 0; i < 11; i++) {
+            advance(hour);
+            failOver();
+        }
+        now += 100L * hour; // The clock steps, and the coordinator loads its log again.
+        failOver();
+        advance(hour - 1);
+
+        assertThat(poll("b", 1, 1_000)).isEmpty();
+        advance(1);
+        assertThat(poll("c", 1, 1_000)).containsExactly("0#2");
+    }
+
+    @Test
+    void repeatedPollGetsTheLeasesOfItsLostReply() {
+        send(ShareCommands.alter("g", Map.of("ordering", "key")));
+        produce(1, 2);
+        produce(2, 2);
+        poll("first", 0, 0);
+        List<Lease> leases = Lease.listOf(send(pollCommand("a", 3)).getAcquired());
+
+        failOver();
+
+        assertThat(Lease.listOf(send(pollCommand("a", 3)).getAcquired()))
+                .hasSize(3)
+                .isEqualTo(leases);
+    }
+
+    @Test
+    void leaseWithoutDurationCountsAndKeepsTheTimeOfTheFirstPoll() {
+        send(ShareCommands.alter("g", Map.of("lease.ms", "0", "max.retries", "unlimited")));
+        produce(0, 1);
+        poll("first", 0, 0);
+        long firstMillis = now;
+
+        for (int count = 1; count <= 40; count++) {
+            assertThat(Lease.listOf(send(pollCommand("p" + count, 1)).getAcquired()))
+                    .containsExactly(
+                            new Lease(new MessageLocation(PARTITION, 0), count, Lease.NO_KEY_RUN, firstMillis));
+            advance(1);
+            failOver();
+        }
+
+        assertThat(send(request("member", 1)).getAcquired().getLeaseMillis()).isEqualTo(30_000);
+    }
+
+    @Test
+    void renewalCanLengthenShortenAndEndALease() {
+        produce(0, 1);
+        poll("a", 1, 1_000);
+
+        assertThat(renew("a", 0, 60_000)).isTrue();
+        advance(59_999);
+        assertThat(poll("b", 1, 60_000)).isEmpty();
+        assertThat(renew("a", 0, 0)).isTrue();
+
+        assertThat(poll("b", 1, 60_000)).containsExactly("0#2");
+        assertThat(renew("a", 0, 1_000)).isFalse();
+        assertThat(renew("b", 0, 1_000)).isTrue();
+        advance(1_000);
+        assertThat(poll("c", 1, 1_000)).containsExactly("0#3");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"0", "500", "5000"})
+    void pollMayAcknowledgeLateUntilTheMessageIsDeliveredAgain(String backoffMillis) {
+        send(ShareCommands.alter("g", Map.of("retry.backoff.ms", backoffMillis)));
+        produce(0, 3);
+        poll("a", 3, 1_000);
+        advance(1_000);
+        advance(500);
+
+        assertThat(settle("a", Action.ACKNOWLEDGE, 1)).isTrue();
+        failOver();
+        assertThat(settle("other", Action.ACKNOWLEDGE, 2)).isFalse();
+        caller = new Owner("User:eve", false);
+        assertThat(settle("a", Action.ACKNOWLEDGE, 2)).isFalse();
+        caller = Owner.NONE;
+        advance(5_000);
+        assertThat(poll("b", 1, 1_000)).containsExactly("0#2");
+
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isFalse();
+        assertThat(settle("a", Action.ACKNOWLEDGE, 1)).as("a repetition").isTrue();
+        assertThat(settle("a", Action.ACKNOWLEDGE, 2)).isTrue();
+        assertThat(progress().getSummary().getBacklog()).isOne();
+    }
+
+    @Test
+    void keyRunOfAPollEndsInAnyOrderAndBlocksItsKeyUntilThen() {
+        send(ShareCommands.alter("g", Map.of("defaults", "sqs", "ordering", "key")));
+        produce(1, 5);
+        assertThat(poll("a", 4, 1_000)).containsExactly("0#1", "1#1", "2#1", "3#1");
+
+        assertThat(settle("a", Action.ACKNOWLEDGE, 2)).isTrue();
+        assertThat(renew("a", 3, 5_000)).isTrue();
+        assertThat(renew("a", 0, 0)).isTrue();
+        advance(1_000);
+        assertThat(poll("b", 10, 1_000)).isEmpty();
+        failOver();
+        assertThat(poll("b", 10, 1_000)).isEmpty();
+        assertThat(acquire("member", 10)).isEmpty();
+        advance(5_000);
+
+        assertThat(poll("b", 10, 1_000)).containsExactly("0#2", "1#2", "3#2", "4#1");
+    }
+
+    @Test
+    void pollsProbeAGroupThatTheCircuitBreakerHasPaused() {
+        send(ShareCommands.alter("g", Map.of("defaults", "sqs", "circuit.breaker.failure.percent", "100")));
+        produce(0, 20);
+        poll("a", 20, 1_000);
+        advance(1_000);
+        assertThat(poll("b", 10, 1_000)).isEmpty();
+
+        advance(30_000);
+        assertThat(poll("b", 10, 1_000)).containsExactly("0#1");
+        settle("b", Action.ACKNOWLEDGE, 0);
+
+        assertThat(poll("c", 10, 1_000)).hasSize(10);
+    }
+
+    private ShareCommand.Builder pollCommand(String member, int count) {
+        ShareCommand.Builder command = ShareCommands.poll("g", member, ShareCommands.subscribedTopic("t", 5, 1), count);
+        command.getAcquireBuilder()
+                .getPollBuilder()
+                .setRunAs(CommonMessages.encode(new RunAs(caller, "127.0.0.1", "")));
+        return command;
+    }
+
+    /** Returns "OFFSET#COUNT" for each lease of a poll, after another poll has started the scans. */
+    private List<String> poll(String member, int count, int leaseMillis) {
+        send(pollCommand("starter", 0));
+        ShareCommand.Builder command = pollCommand(member, count);
+        command.getAcquireBuilder().getPollBuilder().setLeaseMillis(leaseMillis);
+        return Lease.listOf(send(command).getAcquired()).stream()
+                .map(lease -> lease.location().offset() + "#" + lease.deliveryCount())
+                .toList();
+    }
+
+    private boolean renew(String member, long offset, int leaseMillis) {
+        var action = ShareCommands.leaseAction(PARTITION, List.of(offset), Action.RENEW)
+                .setLeaseMillis(leaseMillis);
+        return send(ShareCommands.settle("g", member, action))
+                        .getSettled()
+                        .getNotLeased(0)
+                        .getOffsetsCount()
+                == 0;
+    }
+
     /** Makes the coordinator take its heap from a pool of this size. */
     private MemoryPool joinPool(long bytes) {
         MemoryPool pool = new MemoryPool("pool", bytes);

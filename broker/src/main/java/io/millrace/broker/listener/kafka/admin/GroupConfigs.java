@@ -4,6 +4,7 @@ import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.controller.setting.Setting;
 import io.millrace.controller.setting.SettingCatalog;
+import io.millrace.controller.setting.TextType;
 import io.millrace.errors.ApiException;
 import io.millrace.errors.RequestError;
 import io.millrace.requests.Apis;
@@ -24,6 +25,9 @@ import java.util.stream.Stream;
 final class GroupConfigs {
     /** One more than the setting {@code max.retries}. */
     private static final String DELIVERY_LIMIT = "share.delivery.count.limit";
+
+    /** Kafka's config is a number, so the largest one stands for unlimited retries. */
+    private static final String NO_DELIVERY_LIMIT = String.valueOf(Integer.MAX_VALUE);
 
     private static final SettingCatalog SETTINGS = KafkaShareAdminApi.SETTINGS;
 
@@ -60,7 +64,7 @@ final class GroupConfigs {
         String value = settings.values().getOrDefault(setting, "");
         return ConfigHandlers.config(
                 name,
-                name.equals(DELIVERY_LIMIT) ? String.valueOf(Integer.parseInt(value) + 1) : value,
+                name.equals(DELIVERY_LIMIT) ? deliveryLimitOf(value) : value,
                 settings.overridden().contains(setting) ? ConfigSource.GROUP_CONFIG : ConfigSource.DEFAULT_CONFIG,
                 SETTINGS.findByAlias(name).map(ConfigHandlers::typeOf).orElse(ConfigType.STRING));
     }
@@ -79,11 +83,17 @@ final class GroupConfigs {
                         : CompletableFuture.failedFuture(asInvalidConfig(thrown)));
     }
 
+    private static String deliveryLimitOf(String retries) {
+        return retries.equals(TextType.UNLIMITED) ? NO_DELIVERY_LIMIT : String.valueOf(Integer.parseInt(retries) + 1);
+    }
+
     private static String settingValue(String name, String value) {
         if (!name.equals(DELIVERY_LIMIT)) {
             return value;
+        } else if (value.equals(NO_DELIVERY_LIMIT) || value.equals(TextType.UNLIMITED)) {
+            return TextType.UNLIMITED;
         } else if (!value.matches("[1-9][0-9]{0,5}")) {
-            throw new Refusal(Errors.INVALID_CONFIG, name + " must be a whole number from 1 to 999999.");
+            throw new Refusal(Errors.INVALID_CONFIG, name + " must be a whole number from 1 to 999999, or unlimited.");
         }
         return String.valueOf(Integer.parseInt(value) - 1);
     }

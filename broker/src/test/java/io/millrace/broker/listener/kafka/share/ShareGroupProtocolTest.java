@@ -11,6 +11,11 @@ import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.QueueServiceGrpc;
 import io.millrace.protocol.v1.RedriveDeadLettersRequest;
 import io.millrace.protocol.v1.ResetOffsetsRequest;
+import io.millrace.protocol.v1.Settlement;
+import io.millrace.requests.request.ConnectionId;
+import io.millrace.requests.request.RequestContext;
+import io.millrace.requests.share.PollRequest;
+import io.millrace.requests.share.PollResult;
 import io.millrace.shaded.kafka.common.Uuid;
 import io.millrace.shaded.kafka.common.message.ShareAcknowledgeRequestData;
 import io.millrace.shaded.kafka.common.message.ShareAcknowledgeResponseData;
@@ -28,7 +33,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Properties;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
@@ -63,6 +73,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("slow")
 class ShareGroupProtocolTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    private static final RequestContext POLLER = RequestContext.anonymous(ConnectionId.UNKNOWN);
 
     private static TestBroker broker;
     private static Admin admin;
@@ -102,6 +114,93 @@ class ShareGroupProtocolTest {
         admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, group), List.of(change)))
                 .all()
                 .get();
+    }
+
+    private static CompletableFuture<PollResult> pollWithoutSession(
+            String name, long waitMillis, int leaseMillis, BooleanSupplier isCancelled) {
+        var request = new PollRequest(
+                name, name, 10, 1 << 20, waitMillis, OptionalInt.of(leaseMillis), Map.of("defaults", "sqs"));
+        var account = broker.apis().responseMemory().open(POLLER);
+        return broker.apis()
+                .queues()
+                .shares()
+                .poll(request, isCancelled, POLLER, account.newReservation())
+                .whenComplete((result, thrown) -> account.close())
+                .toCompletableFuture();
+    }
+
+    private static List<String> offsetsAndCounts(PollResult result) {
+        return result.deliveries().stream()
+                .flatMap(delivery -> delivery.leases().stream())
+                .map(lease -> lease.location().offset() + "#" + lease.deliveryCount())
+                .toList();
+    }
+
+    private static KafkaProducer<String, String> producerOfNewTopic(String name) throws Exception {
+        admin.createTopics(List.of(new NewTopic(name, 1, (short) 1))).all().get();
+        return new KafkaProducer<>(
+                KafkaTestClient.properties(broker.clientPort()), new StringSerializer(), new StringSerializer());
+    }
+
+    @Test
+    void pollWithoutAWaitFindsEachNewMessageAndMayAcknowledgeLate() throws Exception {
+        try (var producer = producerOfNewTopic("short")) {
+            for (long offset = 0; offset < 20; offset++) {
+                producer.send(new ProducerRecord<>("short", "job")).get();
+                PollResult result =
+                        pollWithoutSession("short", 0, 0, () -> false).get();
+
+                assertThat(offsetsAndCounts(result)).containsExactly(offset + "#1");
+                Settlement deletion = Settlement.newBuilder()
+                        .setTopic("short")
+                        .addOffsets(offset)
+                        .setDeliveryCount(1)
+                        .setAction(Settlement.Action.ACKNOWLEDGE)
+                        .build();
+                assertThat(broker.apis()
+                                .queues()
+                                .shares()
+                                .settle("short", result.member().memberId(), List.of(deletion), false, POLLER)
+                                .toCompletableFuture()
+                                .get())
+                        .isEmpty();
+            }
+        }
+        assertThat(pollWithoutSession("short", 0, 0, () -> false).get().deliveries())
+                .isEmpty();
+
+        var group = new ConfigResource(ConfigResource.Type.GROUP, "short");
+        String limit = admin.describeConfigs(List.of(group))
+                .all()
+                .get()
+                .get(group)
+                .get("share.delivery.count.limit")
+                .value();
+        assertThat(limit).isEqualTo("2147483647");
+        set("short", "share.delivery.count.limit", limit);
+    }
+
+    @Test
+    void cancelledPollUsesNoRetryAndALongPollOutlastsTheWaitOfTheCoordinator() throws Exception {
+        try (var producer = producerOfNewTopic("long")) {
+            AtomicInteger checks = new AtomicInteger();
+            var waiting = pollWithoutSession("long", 60_000, 3_600_000, () -> checks.incrementAndGet() < 0);
+            // A poll checks for a cancellation before and after each request to the coordinator.
+            Await.until("the poll sends its second request", () -> checks.get() >= 3);
+            producer.send(new ProducerRecord<>("long", "first")).get();
+            assertThat(offsetsAndCounts(waiting.get())).containsExactly("0#1");
+
+            producer.send(new ProducerRecord<>("long", "second")).get();
+            AtomicBoolean hasStarted = new AtomicBoolean();
+            assertThat(pollWithoutSession("long", 60_000, 3_600_000, () -> hasStarted.getAndSet(true))
+                            .get()
+                            .deliveries())
+                    .isEmpty();
+
+            assertThat(offsetsAndCounts(pollWithoutSession("long", 20_000, 3_600_000, () -> false)
+                            .get()))
+                    .containsExactly("1#1");
+        }
     }
 
     private static KafkaShareConsumer<String, String> consumer(String name, String mode) {
