@@ -341,6 +341,26 @@ test('a queue resets its start offsets only after a preview', async () => {
   assert.equal(start(), '120');
 });
 
+test('a queue is paused, shown on the overview, purged and resumed', async context => {
+  context.after(() => page.unrouteAll({ behavior: 'ignoreErrors' }));
+  const group = `incident-${RUN}`;
+  const describe = () => grpc('QueueService/DescribeShareGroup', { group });
+  grpc('QueueService/ResetShareGroup', { group, partitions: [{ topic: TOPIC }], offset: 23 });
+  await open(`queues/${group}`);
+  await perform('Pause');
+  await see('Paused by operator');
+  assert.equal(describe().settings.paused, 'true');
+  // Other groups of the cluster can have larger backlogs.
+  await page.route('**/share-groups', route => route.fulfill({ json: { groups: [{ group, members: 0 }] } }));
+  await page.getByRole('link', { name: 'Overview' }).click();
+  await see('97 messages in 1 share group', region('Queue backlog'));
+  await follow(group);
+  await perform('Purge messages');
+  assert.equal(describe().partitions.find(one => one.partition === 1).start_offset, '120');
+  await perform('Resume');
+  await see('Active');
+});
+
 test('a queue shows its backlog by priority level and by fairness key', async context => {
   const group = `fair-${RUN}`;
   const settings = { 'priority': 'json.n >= 100 ? 9 : 0', 'fairness.key': 'json.note' };
@@ -432,9 +452,14 @@ test('versions with too many changes are not compared', async () => {
   await see('too long or too different');
 });
 
-test('a scheduled message can be cancelled', async () => {
-  grpc('SchedulerService/ScheduleMessages', { topic: TOPIC, messages: [{ record: {}, delayMillis: 3_600_000 }] });
+test('a scheduled message shows its record, and can be cancelled', async () => {
+  const record = { key: base64('reminder'), value: base64(PAYLOAD) };
+  grpc('SchedulerService/ScheduleMessages', { topic: TOPIC, messages: [{ record, delayMillis: 3_600_000 }] });
   await open(`topics/${TOPIC}/scheduled`);
+  await click('View');
+  await see('reminder', region('Key'));
+  await see(PAYLOAD, region('Value'));
+  await click('Close');
   await perform('Cancel message');
   await see('No delayed or half messages');
 });

@@ -95,6 +95,7 @@ class AuthorizationTest {
             entry("RedriveDeadLetters", "{'group':'$G','topic':'$T'}"),
             entry("RedriveDeadLetter", "{'group':'$G','topic':'$T'}"),
             entry("ResetShareGroup", "{'group':'$G','partitions':[{'topic':'$T'}],'earliest':true}"),
+            entry("PurgeShareGroup", "{'group':'$G','topic':'$T'}"),
             entry("PurgeDeadLetters", "{'group':'$G','topic':'$T'}"),
             entry("LeaveGroup", "{'group':'$G','memberId':'m'}"),
             entry("FetchOffsets", "{'group':'$G','partitions':[{'topic':'$T'}]}"),

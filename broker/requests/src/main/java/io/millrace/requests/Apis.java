@@ -297,7 +297,6 @@ public record Apis(
                 backend.gateway()::nowMillis,
                 executor,
                 backend.gateway().listener());
-        QueueApis queues = QueueApis.create(shares, groups);
         SchedulerApi scheduler = new SchedulerApi(
                 access,
                 backend.quotas(),
@@ -309,6 +308,7 @@ public record Apis(
                         schemaValidator),
                 backend.schedulers(),
                 timeouts);
+        QueueApis queues = QueueApis.create(shares, groups, scheduler);
         RouteApi routes = new RouteApi(
                 access,
                 backend.topics(),

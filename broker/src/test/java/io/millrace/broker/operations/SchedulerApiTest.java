@@ -86,6 +86,10 @@ class SchedulerApiTest {
                 .setIncludeRecord(true)
                 .build();
         assertThat(scheduler.describeScheduledMessage(describe).getRecord()).isEqualTo(record);
+        assertThat(broker.http("/api/v1/scheduled/" + id).body()).contains(id).doesNotContain("headers");
+        assertThat(broker.http("/api/v1/scheduled/" + id.replace(":", "%3A") + "/record")
+                        .body())
+                .contains("headers");
     }
 
     @Test

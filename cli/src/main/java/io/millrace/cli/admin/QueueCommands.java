@@ -12,6 +12,7 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.OffsetReset;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
+import io.millrace.client.queue.QueueAdmin;
 import io.millrace.client.queue.ShareGroupListing;
 import io.millrace.client.queue.ShareGroupTotals;
 import io.millrace.protocol.TopicPartition;
@@ -49,6 +50,9 @@ public final class QueueCommands extends CommandGroup {
                 .addSubcommand(new ListAll(console))
                 .addSubcommand(new Describe(console))
                 .addSubcommand(new Configure(console))
+                .addSubcommand(new Pause(console))
+                .addSubcommand(new Resume(console))
+                .addSubcommand(new Purge(console))
                 .addSubcommand(new ResetStartOffsets(console))
                 .addSubcommand(new Delete(console));
     }
@@ -71,13 +75,14 @@ public final class QueueCommands extends CommandGroup {
                 table.row(
                         Text.printable(group.name()),
                         group.members(),
-                        group.paused(),
+                        group.pausedByOperator() ? "operator" : group.paused() ? "breaker" : "false",
                         totals.<Object>map(ShareGroupTotals::backlog).orElse("?"),
                         totals.map(ListAll::oldest).orElse("?"),
                         totals.<Object>map(ShareGroupTotals::deadLettered).orElse("?"));
                 objects.add(JsonObject.of("group", group.name())
                         .with("members", group.members())
                         .with("paused", group.paused())
+                        .with("pausedByOperator", group.pausedByOperator())
                         .with("totals", totals.map(ListAll::toJson).orElse(null)));
             }
             console.print(json ? JsonObject.of("groups", objects).line() : table.toString());
@@ -159,7 +164,7 @@ public final class QueueCommands extends CommandGroup {
             return Text.printable(group.getGroup()) + ": "
                     + Text.count(group.getMembersCount(), "member", "members")
                     + ", coordinator " + group.getCoordinator()
-                    + (group.getPaused() ? ", paused by its circuit breaker" : "") + "\n\n"
+                    + pause(group) + "\n\n"
                     + (group.getMemoryFull()
                             ? "Its memory is full, so messages may wait behind others. See millrace cluster status.\n\n"
                             : "")
@@ -167,6 +172,13 @@ public final class QueueCommands extends CommandGroup {
                     + backlogs(group)
                     + (group.getMembersList().isEmpty() ? "" : members + "\n")
                     + settingsTable(group.getSettingsMap());
+        }
+
+        private static String pause(ShareGroupDescription group) {
+            if (group.getPausedByOperator()) {
+                return ", paused by an operator";
+            }
+            return group.getPaused() ? ", paused by its circuit breaker" : "";
         }
 
         private static String expressionFailures(ShareGroupDescription group) {
@@ -214,11 +226,11 @@ public final class QueueCommands extends CommandGroup {
     @Command(
             name = "configure",
             mixinStandardHelpOptions = true,
-            description = "Create a share group or change its settings, and print all settings.",
+            description = "Change the settings of a share group, and print all settings.",
             footer = {
                 "",
                 "To deliver urgent jobs first, and give each tenant an equal share:",
-                "  millrace queue configure jobs \\",
+                "  millrace queue configure jobs --create \\",
                 "    --config 'priority=headers.urgent == \"1\" ? 9 : 0' \\",
                 "    --config 'fairness.key=json.tenant'"
             })
@@ -235,13 +247,100 @@ public final class QueueCommands extends CommandGroup {
         @Option(names = "--reset", paramLabel = "NAME", description = "Reset a setting to its default. Repeatable.")
         private List<String> reset = new ArrayList<>();
 
+        @Option(names = "--create", description = "Create the group if it does not exist.")
+        private boolean create;
+
         Configure(Console console) {
             super(console);
         }
 
         @Override
         protected void run(MillraceClient client) {
-            console.print(settingsTable(client.queueAdmin().alterGroup(name, changes, reset)));
+            QueueAdmin admin = client.queueAdmin();
+            if (create) {
+                console.print(settingsTable(admin.alterGroup(name, changes, reset)));
+            } else {
+                withExistingGroup(() -> console.print(settingsTable(admin.alterExistingGroup(name, changes, reset))));
+            }
+        }
+    }
+
+    @Command(
+            name = "pause",
+            mixinStandardHelpOptions = true,
+            description = "Stop the deliveries of a share group. Consumers can finish the messages that they hold.")
+    static final class Pause extends ClientCommand {
+        @Parameters(paramLabel = "GROUP", description = "Share group.")
+        private String name = "";
+
+        Pause(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            withExistingGroup(() -> client.queueAdmin().pauseGroup(name));
+            console.print("Paused share group " + Text.printable(name) + "\n");
+        }
+    }
+
+    @Command(
+            name = "resume",
+            mixinStandardHelpOptions = true,
+            description = "Continue the deliveries of a share group that an operator or its circuit breaker paused.")
+    static final class Resume extends ClientCommand {
+        @Parameters(paramLabel = "GROUP", description = "Share group.")
+        private String name = "";
+
+        Resume(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            withExistingGroup(() -> client.queueAdmin().resumeGroup(name));
+            console.print("Resumed share group " + Text.printable(name) + "\n");
+        }
+    }
+
+    @Command(
+            name = "purge",
+            mixinStandardHelpOptions = true,
+            description = "Discard all waiting and leased messages of a share group in a topic. Consumers may run.")
+    static final class Purge extends ClientCommand {
+        @Parameters(paramLabel = "GROUP", description = "Share group.")
+        private String name = "";
+
+        @Option(names = "--topic", required = true, paramLabel = "TOPIC", description = "Topic to purge.")
+        private String topic = "";
+
+        @Option(
+                names = "--cancel-delayed",
+                description = "Also cancel the topic's delayed messages. This affects all of its readers.")
+        private boolean cancelDelayed;
+
+        Purge(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            client.queueAdmin().purgeGroup(name, topic, cancelDelayed);
+            console.print("Purged the messages of " + topic + " in share group " + Text.printable(name) + "\n");
+        }
+    }
+
+    /** Runs a change of settings, and adds the remedy to the error for an unknown group. */
+    private static void withExistingGroup(Runnable change) {
+        try {
+            change.run();
+        } catch (MillraceException e) {
+            if (e.errorCode() != ErrorCode.UNKNOWN_GROUP) {
+                throw e;
+            }
+            String message = e.getMessage() + "; check the name with `millrace queue list`, or create the group with"
+                    + " `millrace queue configure GROUP --create`";
+            throw new MillraceException(e.errorCode(), message, e.metadata(), false, null, e);
         }
     }
 

@@ -509,7 +509,7 @@ public final class EventBus implements AutoCloseable {
             }
             String message = "Cannot make share group '" + service + "' key-ordered: " + e.getMessage()
                     + ". Grant the permission, or have an administrator run: millrace queue configure " + service
-                    + " --config ordering=key";
+                    + " --create --config ordering=key";
             throw new MillraceException(e.errorCode(), message, e.metadata(), false, null, e);
         }
     }

@@ -60,10 +60,53 @@ public interface QueueAdmin {
     Map<String, String> alterGroup(String group, Map<String, String> changes, Collection<String> reset);
 
     /**
+     * Like {@link #alterGroup(String, Map, Collection)}, but never creates a group.
+     *
+     * @param group the group's name
+     * @param changes the new values by name
+     * @param reset the names of the settings that return to their defaults
+     * @return all settings after the change
+     * @throws MillraceException UNKNOWN_GROUP, or INVALID_REQUEST for an unknown name or an invalid value
+     */
+    Map<String, String> alterExistingGroup(String group, Map<String, String> changes, Collection<String> reset);
+
+    /**
+     * Stops the deliveries of a share group until {@link #resumeGroup}. Its consumers can still settle and renew the
+     * leases that they have.
+     *
+     * @param group the group's name
+     * @throws MillraceException UNKNOWN_GROUP, or POLICY_VIOLATION below feature level 6
+     */
+    default void pauseGroup(String group) {
+        alterExistingGroup(group, Map.of("paused", "true"), List.of());
+    }
+
+    /**
+     * Continues the deliveries of a share group that an operator or its circuit breaker has paused.
+     *
+     * @param group the group's name
+     * @throws MillraceException UNKNOWN_GROUP
+     */
+    default void resumeGroup(String group) {
+        alterExistingGroup(group, Map.of(), List.of("paused"));
+    }
+
+    /**
+     * Finishes all of a group's current messages of a topic without delivering them. The group may have consumers.
+     * Their leases in this topic end, so their settlements fail with LEASE_EXPIRED. The records stay in the topic.
+     *
+     * @param group the group's name
+     * @param topic the topic's name
+     * @param cancelDelayed whether to cancel the topic's delayed messages too, which affects all of its readers
+     * @throws MillraceException UNKNOWN_GROUP or UNKNOWN_TOPIC
+     */
+    void purgeGroup(String group, String topic, boolean cancelDelayed);
+
+    /**
      * Deletes a share group with its settings and progress. Its dead letters stay in their topics.
      *
      * @param group the group's name
-     * @throws MillraceException UNKNOWN_GROUP, or GROUP_NOT_EMPTY if it has members
+     * @throws MillraceException UNKNOWN_GROUP, or GROUP_NOT_EMPTY if it has members and one of its topics exists
      */
     void deleteGroup(String group);
 

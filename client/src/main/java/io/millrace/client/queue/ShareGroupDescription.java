@@ -10,7 +10,7 @@ import java.util.Map;
  *
  * @param name the group's name
  * @param settings all settings, including defaults, ordered by name
- * @param paused whether the circuit breaker has paused deliveries
+ * @param paused whether an operator or the circuit breaker has paused deliveries
  * @param coordinator the id of the broker that coordinates the group
  * @param members the consumers
  * @param partitions the progress in each partition that the caller may describe
@@ -40,7 +40,7 @@ public record ShareGroupDescription(
      *
      * @param name the group's name
      * @param settings all settings, including defaults, ordered by name
-     * @param paused whether the circuit breaker has paused deliveries
+     * @param paused whether an operator or the circuit breaker has paused deliveries
      * @param coordinator the id of the broker that coordinates the group
      * @param members the consumers
      * @param partitions the progress in each partition
@@ -53,6 +53,15 @@ public record ShareGroupDescription(
             List<Member> members,
             List<Progress> partitions) {
         this(name, settings, paused, coordinator, members, partitions, List.of(), List.of(), 0, false, List.of());
+    }
+
+    /**
+     * Distinguishes an operator's pause from that of the circuit breaker.
+     *
+     * @return whether the setting {@code paused} is on
+     */
+    public boolean pausedByOperator() {
+        return "true".equals(settings.get("paused"));
     }
 
     /**

@@ -101,7 +101,7 @@ class CliWithSecurityTest {
         change("topic create closed -p 1");
         change("user create quinn");
         change("acl add --principal quinn --consumer --topic open --group jobs");
-        cli(0, "queue configure jobs -s priority=7 -s fairness.key=json.tenant");
+        cli(0, "queue configure jobs --create -s priority=7 -s fairness.key=json.tenant");
         cli(0, "produce closed", "{\"tenant\":\"secret\"}\n");
         try (MillraceClient client = cluster.client();
                 QueueConsumer queue = client.queue("jobs", List.of("open", "closed"), QueueSettings.DEFAULT)) {

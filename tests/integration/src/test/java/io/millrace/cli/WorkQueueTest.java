@@ -286,7 +286,7 @@ class WorkQueueTest {
     void redriveAndPurgeAffectOnlyTheirGroup() throws Exception {
         client.admin().createTopic("mail", 1, 1);
         send("mail", "k", "ann", "bob");
-        assertThat(cli("queue configure a -s max.retries=7")).containsPattern("max.retries +7");
+        assertThat(cli("queue configure a --create -s max.retries=7")).containsPattern("max.retries +7");
         for (String group : List.of("a", "b")) {
             assertThat(cli("queue consume mail -n 1 -g " + group)).isEqualTo("ann\n");
             assertThat(cli("queue consume mail -n 1 --reject bounced -g " + group))
@@ -326,6 +326,82 @@ class WorkQueueTest {
     }
 
     @Test
+    void operatorPausesPurgesAndResumesAQueueThatHasAConsumer() {
+        create("incident", Map.of());
+        send("incident", "k", "leased");
+        try (QueueConsumer queue = client.queue("incident", "incident")) {
+            next(queue);
+            cli("queue pause incident");
+            send("incident", "k", "waiting");
+            client.scheduler()
+                    .schedule(ProducerRecord.of("incident", Bytes.utf8("later")), Duration.ofHours(1))
+                    .join();
+            assertThat(cli("queue describe incident")).contains("paused by an operator");
+            assertThat(cli("queue list")).containsPattern("incident +1 +operator +2 ");
+            assertThat(cli("message trace incident -p 0 --offset 1")).contains("An operator has paused");
+
+            cli("queue purge incident --topic incident --cancel-delayed");
+            cli("queue resume incident");
+
+            assertThat(cli("scheduled list incident")).doesNotContain("incident:");
+            send("incident", "k", "new");
+            assertThat(valueOf(next(queue))).isEqualTo("new");
+        }
+    }
+
+    @Test
+    void purgeAppliesToATopicThatTheGroupHasNotReadYet() {
+        create("stale", Map.of());
+        send("stale", "k", "old");
+        admin.purgeGroup("stale", "stale", false);
+        send("stale", "k", "new");
+        assertThat(cli("queue consume stale -n 1 -g stale")).isEqualTo("new\n");
+    }
+
+    @Test
+    void misspeltNameCreatesNoGroup() {
+        create("spelling", Map.of());
+        for (String command : List.of("configure speling -s ordering=key", "pause speling", "resume speling")) {
+            err.reset();
+            assertThatThrownBy(() -> cli("queue " + command)).hasMessageContaining("configure GROUP --create");
+        }
+        assertThatThrownBy(() -> admin.purgeGroup("speling", "spelling", true)).hasMessageContaining("no group");
+        assertThat(cli("queue list")).doesNotContain("speling");
+    }
+
+    @Test
+    void namedDeadLetterTopicKeepsHeadersAndSkipsNoDeadLetter() {
+        cli("topic create failed.fifo --config errors.deadletterqueue.group.enable=true"
+                + " --config deduplication.window.ms=300000 --config deduplication.header=id --partitions 1");
+        create("jobs.fifo", Map.of("dead.letter.topic", "failed.fifo", "dead.letter.headers", "true"));
+        try (Producer producer = client.newProducer()) {
+            // These are the headers of a dead letter that was moved back.
+            var record = ProducerRecord.of("jobs.fifo", Bytes.utf8("k"), Bytes.utf8("v"))
+                    .withHeader("id", Bytes.utf8("7"))
+                    .withHeader("colour", Bytes.utf8("red"))
+                    .withHeader("__dlq.original.id", Bytes.utf8("6"))
+                    .withHeader("__dlq.errors.group", Bytes.utf8("earlier"));
+            producer.sendSync(record);
+            producer.sendSync(record);
+        }
+
+        cli("queue consume jobs.fifo -n 2 --reject failed -g jobs.fifo");
+
+        try (QueueConsumer letters = client.queue("failed.fifo", "failed.fifo")) {
+            for (int i = 0; i < 2; i++) {
+                var letter = next(letters).record();
+                assertThat(letter.key()).isEqualTo(Bytes.utf8("k"));
+                assertThat(letter.headers())
+                        .extracting(it -> it.key() + "="
+                                + Objects.requireNonNull(it.value()).toUtf8())
+                        .startsWith("__dlq.original.id=7", "colour=red")
+                        .contains("__dlq.errors.group=jobs.fifo")
+                        .hasSize(8);
+            }
+        }
+    }
+
+    @Test
     void deadLetterCommandsReportAWrongTopic() {
         create("unread", Map.of("dead.letter.topic", "dlq.unread"));
         client.admin().createTopic("unread.dlq", 1, 1);
@@ -346,7 +422,13 @@ class WorkQueueTest {
         client.admin().createTopic("fair", 1, 1);
         String priority = "key == \"urgent\" || key in ['a=b,c', '${user.name}'] ? 9 : 0";
         assertThat(cli(List.of(
-                        "queue", "configure", "fair", "-s", "priority=" + priority, "--config=fairness.key=json.t")))
+                        "queue",
+                        "configure",
+                        "fair",
+                        "--create",
+                        "-s",
+                        "priority=" + priority,
+                        "--config=fairness.key=json.t")))
                 .contains(priority);
         send("fair", "k", "{\"t\":\"big\"}", "{\"t\":\"big\"}", "not JSON");
         send("fair", "urgent", "{\"t\":\"\\u001b[2J\\n\\u202e\"}");

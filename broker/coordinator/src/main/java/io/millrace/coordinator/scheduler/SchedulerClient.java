@@ -130,6 +130,24 @@ public final class SchedulerClient {
                 .orElseGet(() -> CompletableFuture.completedFuture(Found.getDefaultInstance()));
     }
 
+    /**
+     * Cancels the delayed messages in a range, in as many steps as it takes.
+     *
+     * @param timeoutMillis applies to each step
+     */
+    public CompletionStage<Void> cancelDelayed(
+            TopicMetadata topic, SchedulerCommand.CancelDelayed range, Owner caller, long timeoutMillis) {
+        TopicMetadata index = coordinators.as(caller).topic().orElse(null);
+        if (index == null) {
+            return CompletableFuture.completedFuture(null);
+        }
+        var command = SchedulerCommand.newBuilder().setCancelDelayed(range);
+        return send(index, topic, command, caller, 0, 0, gateway.nowMillis() + timeoutMillis)
+                .thenCompose(reply -> reply.hasRemaining()
+                        ? cancelDelayed(topic, reply.getRemaining(), caller, timeoutMillis)
+                        : CompletableFuture.completedFuture(null));
+    }
+
     /** Completes when the producer group has checks, or when the wait ends. */
     public CompletionStage<?> awaitChecks(
             TopicMetadata topic, String group, Owner caller, long waitMillis, long timeoutMillis) {
@@ -169,6 +187,7 @@ public final class SchedulerClient {
         boolean writes = command.hasStore()
                 || command.hasSkipIds()
                 || command.hasCancel()
+                || command.hasCancelDelayed()
                 || command.hasCommit()
                 || command.hasTakeChecks();
         var fence = CommonMessages.fence(roleVersion);

@@ -10,7 +10,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +21,8 @@ import org.jspecify.annotations.Nullable;
 public record DeadLetterHeaders(String group, String topic, int partition, long offset, String reason, int retryCount) {
     private static final String ROUTE = "dlq.route";
     private static final String TOPIC = "dlq.original.topic";
+    private static final String KAFKA_PREFIX = "__dlq.errors.";
+    private static final String RENAMED_PREFIX = "__dlq.original.";
     private static final List<String> NAMES = List.of(
             "dlq.consumer.group",
             TOPIC,
@@ -89,23 +90,42 @@ public record DeadLetterHeaders(String group, String topic, int partition, long 
      * Returns the record that Kafka writes to a share group's dead-letter topic (KIP-1191).
      *
      * @param original the source of the key and the value, or null for a record with only headers
+     * @param copiesHeaders whether the original headers come first, without those of an earlier failure
      */
-    StoredRecord inKafkaFormat(@Nullable StoredRecord original) {
+    StoredRecord inKafkaFormat(@Nullable StoredRecord original, boolean copiesHeaders) {
         String message = reason.equals("rejected")
                 ? "Offset rejected by client."
                 : reason.endsWith("with no retries left") ? "Offset delivery count exceeded the threshold." : reason;
         List<String> names = List.of("topic", "partition", "offset", "group", "delivery.count", "message");
         List<Object> values = List.of(topic, partition, offset, group, retryCount + 1, message);
-        List<Header> headers = IntStream.range(0, names.size())
-                .mapToObj(i -> new Header(
-                        "__dlq.errors." + names.get(i), Bytes.utf8(values.get(i).toString())))
-                .toList();
+        List<Header> headers = new ArrayList<>(original != null && copiesHeaders ? original.headers() : List.of());
+        headers.removeIf(header -> header.key().startsWith(KAFKA_PREFIX));
+        for (int i = 0; i < names.size(); i++) {
+            headers.add(new Header(
+                    KAFKA_PREFIX + names.get(i), Bytes.utf8(values.get(i).toString())));
+        }
         return new StoredRecord(
                 0,
                 RecordBatch.NO_TIMESTAMP,
                 original == null ? null : original.key(),
                 original == null ? null : original.value(),
                 headers);
+    }
+
+    /**
+     * Renames the header by which a topic deduplicates, so that the topic never skips the dead letter. It replaces a
+     * header that was renamed at an earlier failure.
+     */
+    static StoredRecord withRenamedHeader(StoredRecord letter, String name) {
+        if (letter.headers().stream().noneMatch(header -> header.key().equals(name))) {
+            return letter;
+        }
+        String renamed = RENAMED_PREFIX + name;
+        List<Header> headers = letter.headers().stream()
+                .filter(header -> !header.key().equals(renamed))
+                .map(header -> header.key().equals(name) ? new Header(renamed, header.value()) : header)
+                .toList();
+        return new StoredRecord(letter.offset(), letter.timestampMillis(), letter.key(), letter.value(), headers);
     }
 
     /** Returns a dead letter with its original offset and headers. */

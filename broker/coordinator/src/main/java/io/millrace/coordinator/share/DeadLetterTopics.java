@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -61,7 +62,7 @@ public final class DeadLetterTopics {
                 .topic(name)
                 .<CompletionStage<TopicMetadata>>map(CompletableFuture::completedFuture)
                 .orElseGet(() -> create(name, source))
-                .thenApply(topic -> partitionOf(topic, 0));
+                .thenApply(topic -> partitionOf(topic, 0, /* renamesHeader= */ false));
     }
 
     /** Returns the partition of a topic that a group has named. The topic must exist and have opted in (KIP-1191). */
@@ -69,15 +70,23 @@ public final class DeadLetterTopics {
         return metadata.get()
                 .topic(name)
                 .filter(topic -> TopicSettings.of(topic.effectiveSettings()).acceptsDeadLetters())
-                .map(topic -> partitionOf(topic, sourcePartition % topic.partitionCount()))
+                .map(topic -> partitionOf(topic, sourcePartition % topic.partitionCount(), /* renamesHeader= */ true))
                 .orElseThrow(() -> new RequestError.PolicyViolation("cannot write dead letters to topic " + name
                                 + "; create it with errors.deadletterqueue.group.enable=true")
                         .asException());
     }
 
-    private static PartitionKey partitionOf(TopicMetadata topic, int partition) {
+    /** Returns the header by which a topic deduplicates. The topic never skips a record without it. */
+    static Optional<String> deduplicationHeader(TopicMetadata topic) {
+        return Optional.ofNullable(topic.effectiveSettings().get(TopicSetting.DEDUPLICATION_HEADER.name()));
+    }
+
+    /** @param renamesHeader whether the writer renames the topic's {@link #deduplicationHeader} in each dead letter */
+    private static PartitionKey partitionOf(TopicMetadata topic, int partition, boolean renamesHeader) {
         TopicSettings settings = TopicSettings.of(topic.effectiveSettings());
-        if (settings.isCompacted() || settings.deduplication().isPresent()) {
+        boolean avoidsDeduplication =
+                renamesHeader && deduplicationHeader(topic).isPresent();
+        if (settings.isCompacted() || (settings.deduplication().isPresent() && !avoidsDeduplication)) {
             throw new RequestError.PolicyViolation("topic " + topic.name()
                             + " would drop dead letters; set cleanup.policy=delete and deduplication.window.ms=off")
                     .asException();

@@ -166,14 +166,18 @@ final class DeadLetterWriter {
                 letters.add(
                         effect.namedTopic().isEmpty()
                                 ? headers.addTo(found.record())
-                                : headers.inKafkaFormat(effect.copiesRecords() ? found.record() : null));
+                                : headers.inKafkaFormat(
+                                        effect.copiesRecords() ? found.record() : null, effect.copiesHeaders()));
             } else {
                 lost.add(at);
                 if (!effect.namedTopic().isEmpty()) {
-                    letters.add(headers.inKafkaFormat(null));
+                    letters.add(headers.inKafkaFormat(null, false));
                 }
             }
         }
+        topics.find(target.topicId())
+                .flatMap(DeadLetterTopics::deduplicationHeader)
+                .ifPresent(name -> letters.replaceAll(letter -> DeadLetterHeaders.withRenamedHeader(letter, name)));
         // The writes for different topics overtake each other, so they must not share a producer id in a common target.
         WriteId write = effect.namedTopic().isEmpty()
                 ? effect.write()

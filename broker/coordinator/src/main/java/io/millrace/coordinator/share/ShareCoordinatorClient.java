@@ -122,11 +122,17 @@ public final class ShareCoordinatorClient {
      * Changes settings. The caller must {@link #validate} the change first.
      *
      * @param command names the group and the rules that apply
+     * @param mustExist whether to fail with {@code UNKNOWN_GROUP} instead of creating the group
      */
     public CompletionStage<ShareReply.Described> alter(
-            ShareCommand.Builder command, Map<String, String> changes, List<String> reset, long deadlineMillis) {
+            ShareCommand.Builder command,
+            Map<String, String> changes,
+            List<String> reset,
+            boolean mustExist,
+            long deadlineMillis) {
         command.getAlterBuilder().putAllChanges(changes).addAllReset(new TreeSet<>(reset));
-        return sendOrCreate(command, deadlineMillis).thenApply(ShareReply::getDescribed);
+        return (mustExist ? send(command, deadlineMillis) : sendOrCreate(command, deadlineMillis))
+                .thenApply(ShareReply::getDescribed);
     }
 
     public CompletionStage<ShareReply.Described> describe(String group, long deadlineMillis) {
@@ -219,7 +225,7 @@ public final class ShareCoordinatorClient {
             case HEARTBEAT, LEAVE, END_SESSION, ACQUIRE, ALTER, RESOLVE_DEAD_LETTERS, IMPORT_STATE ->
                 CommandKind.IDEMPOTENT_WRITE;
             // A repetition could settle a later delivery, undo the progress since a reset, or fail after a success.
-            case SETTLE, RESET, DELETE, REDRIVE_ONE, WRITE_COPY, DELETE_COPY -> CommandKind.WRITE;
+            case SETTLE, RESET, PURGE, DELETE, REDRIVE_ONE, WRITE_COPY, DELETE_COPY -> CommandKind.WRITE;
             case TYPE_NOT_SET -> throw new IllegalArgumentException("the command has no type");
         };
     }

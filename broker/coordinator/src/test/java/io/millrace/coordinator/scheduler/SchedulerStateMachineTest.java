@@ -137,6 +137,26 @@ class SchedulerStateMachineTest implements SchedulerClock {
     }
 
     @Test
+    void cancellingDelayedMessagesTakesStepsAndSparesHalfStartedAndLaterOnes() {
+        var large = new SchedulerStateMachine(
+                new SchedulerTable(2), new SchedulerStateMachine.Limits(10_000, 1_000, 1), this, 0);
+        large.handle(request(0, 0, Optional.empty(), 0), now);
+        large.handle(request(0, 100, HALF, 0), now);
+        IntStream.range(0, 1_001).forEach(i -> large.handle(request(0, 100, Optional.empty(), 0), now));
+
+        var cancel = on(TOPIC).setCancelDelayed(SchedulerCommand.CancelDelayed.getDefaultInstance());
+        cancel.setCancelDelayed(large.handle(cancel.build(), now).reply().getRemaining());
+        large.handle(request(0, 100, Optional.empty(), 0), now);
+        assertThat(large.handle(cancel.build(), now).reply()).matches(SchedulerReply::hasDone);
+
+        var list = on(TOPIC)
+                .setListMessages(SchedulerCommand.ListMessages.newBuilder().setLimit(9));
+        assertThat(large.handle(list.build(), now).reply().getFound().getEntriesList())
+                .extracting(IndexEntry::getId)
+                .containsExactly(1L, 2L, 1_004L);
+    }
+
+    @Test
     void cancelWinsOnlyBeforeTheWriteStarts() {
         store(0, 100);
         store(0, 100);

@@ -53,7 +53,7 @@ class ShareEffectLimitsTest {
         var access = new BackgroundAccess(Authorizer.ALLOW_ALL, this::metadata, time.quotas());
         var writer = new DeadLetterWriter(resolver, null, null, null, access);
         var write = new ShareEffect.WriteDeadLetters(
-                "g", 1, 1, new WriteId("w", 1), List.of(), EVE, 100, "", false, EVE, false);
+                "g", 1, 1, new WriteId("w", 1), List.of(), EVE, 100, "", false, false, EVE, false);
 
         assertThat(betweenThrottledRequests(quota, () -> writer.write(write)))
                 .isCompletedWithValueMatching(ShareResult.DeadLettersWritten.class::isInstance);
@@ -95,7 +95,7 @@ class ShareEffectLimitsTest {
         var access = new BackgroundAccess(authorizer, this::metadata, time.quotas());
         var creator = new RunAs(Owner.of(admin, true), "", "");
         var write = new ShareEffect.WriteDeadLetters(
-                "g", 1, 1, new WriteId("w", 1), List.of(), creator, 100, "t", true, creator, true);
+                "g", 1, 1, new WriteId("w", 1), List.of(), creator, 100, "t", true, false, creator, true);
 
         var result = new DeadLetterWriter(resolver, null, null, null, access).write(write);
 

@@ -98,7 +98,9 @@ final class ShareSimulation {
          * More jobs than the group can track fail, and wait for a long backoff. Each must be tried meanwhile, and a
          * healthy tenant must get its turn while they are retried.
          */
-        FAILING_TENANTS
+        FAILING_TENANTS,
+        /** Like {@link #LANES}, and an operator pauses, resumes and purges the group while its consumers run. */
+        OPERATIONS
     }
 
     static final class Violation extends RuntimeException {
@@ -128,6 +130,7 @@ final class ShareSimulation {
         boolean rejected;
         int scannedAtPoll = Integer.MAX_VALUE;
         long heldUntilMillis;
+        long purgedAtMillis = Long.MAX_VALUE;
 
         History(MessageLocation location, long key, boolean poison) {
             this.location = location;
@@ -141,11 +144,14 @@ final class ShareSimulation {
     int acknowledged;
     int deadLetters;
     int resets;
+    int pauses;
+    int purgedLeases;
     int acknowledgedSuccessors;
     /** The deliveries that only postponements have made possible. */
     int postponedBeyondRetries;
 
     private int polls;
+    private long pausedAtMillis = Long.MAX_VALUE;
     final Set<StoredLaneChunk.Kind> laneKinds = new HashSet<>();
 
     private final Bug bug;
@@ -166,7 +172,7 @@ final class ShareSimulation {
         int trackedMax =
                 switch (scenario) {
                     case PLAIN -> 30;
-                    case LANES -> network.pick(List.of(30, 80, TRACKED_MAX));
+                    case LANES, OPERATIONS -> network.pick(List.of(30, 80, TRACKED_MAX));
                     case BLOCKED_KEY, FAILING_TENANTS -> TRACKED_MAX;
                 };
         this.coordinator = new SimulatedCoordinator<>(
@@ -188,7 +194,13 @@ final class ShareSimulation {
                                         && record.value().hasLanes())),
                 this::perform,
                 record -> {
-                    record.value().getReset().getCursorsList().forEach(this::onReset);
+                    record.value()
+                            .getReset()
+                            .getCursorsList()
+                            .forEach(scenario == Scenario.OPERATIONS ? this::onPurge : this::onReset);
+                    if (record.value().hasGroup()) {
+                        onSettings(record.value().getGroup().getOverridesMap());
+                    }
                     record.value().getLanes().getChunksList().forEach(chunk -> laneKinds.add(chunk.getKind()));
                 });
     }
@@ -232,6 +244,10 @@ final class ShareSimulation {
                             ShareCommands.alter(GROUP, randomFairness()).build(), reply -> {}));
             network.faultEvery(2_000, () -> IntStream.range(0, 30).forEach(i -> produce()));
         }
+        if (scenario == Scenario.OPERATIONS) {
+            network.faultEvery(600, () -> coordinator.handle(setPaused(network.chance(0.4)), reply -> {}));
+            network.faultEvery(1_500, this::purge);
+        }
         if (scenario == Scenario.BLOCKED_KEY) {
             IntStream.rangeClosed(0, TRACKED_MAX + 50).forEach(i -> produce(BLOCKED_KEY));
         }
@@ -264,6 +280,9 @@ final class ShareSimulation {
         }
         network.runFor(8_000);
         network.heal();
+        if (scenario == Scenario.OPERATIONS) {
+            network.<ShareReply>callUntilDone(respond -> coordinator.handle(setPaused(false), respond), reply -> {});
+        }
         network.runFor(20_000);
         if (scenario == Scenario.FAILING_TENANTS) {
             checkProgressBesideFailingTenants();
@@ -361,6 +380,40 @@ final class ShareSimulation {
         coordinator.handle(ShareCommands.reset(GROUP, List.of(start), List.of()).build(), reply -> {});
     }
 
+    private static ShareCommand setPaused(boolean paused) {
+        return ShareCommands.alter(GROUP, Map.of("paused", String.valueOf(paused)))
+                .build();
+    }
+
+    private void onSettings(Map<String, String> overrides) {
+        if (!"true".equals(overrides.get("paused"))) {
+            pausedAtMillis = Long.MAX_VALUE;
+        } else if (pausedAtMillis == Long.MAX_VALUE) {
+            pausedAtMillis = network.nowMillis();
+            pauses++;
+        }
+    }
+
+    /** The command is delayed, so the consumers can pass its end offsets. */
+    private void purge() {
+        Map<Integer, Long> ends = new HashMap<>();
+        for (int i = 0; i < starts.length; i++) {
+            ends.put(i, (long) logOf(new PartitionKey(TOPIC, i), 0).size());
+        }
+        var command = ShareCommands.purge(GROUP, ShareCommands.subscribedTopic("t", TOPIC, starts.length), ends);
+        network.within(500, () -> coordinator.handle(command.build(), reply -> {}));
+    }
+
+    private void onPurge(StoredCursor cursor) {
+        List<History> log = logOf(new PartitionKey(TOPIC, cursor.getPartition()), 0);
+        for (History message : log.subList(0, (int) cursor.getPosition())) {
+            purgedLeases += !message.skipped && message.heldUntilMillis > network.nowMillis() ? 1 : 0;
+            message.skipped = true;
+            message.purgedAtMillis = Math.min(message.purgedAtMillis, network.nowMillis());
+            close(message);
+        }
+    }
+
     private void onReset(StoredCursor cursor) {
         for (History message : logOf(new PartitionKey(TOPIC, cursor.getPartition()), starts[cursor.getPartition()])) {
             message.skipped = true;
@@ -441,6 +494,7 @@ final class ShareSimulation {
         History message = historyOf(lease.location());
         int count = lease.deliveryCount();
         check(requestedMillis <= message.closedAtMillis, message, "was delivered after it was finished or overtaken");
+        check(requestedMillis <= pausedAtMillis, message, "was delivered during a pause");
         check(
                 message.deliveryCounts.add(count) && count - message.postponed.size() <= RETRIES + 1,
                 message,
@@ -460,7 +514,10 @@ final class ShareSimulation {
     private void handle(String member, List<Lease> run) {
         History message = historyOf(run.get(0).location());
         for (History earlier : predecessorsOf(message)) {
-            check(earlier.processed || earlier.deadLettered, message, "overtook an earlier message of its key");
+            check(
+                    earlier.processed || earlier.deadLettered || earlier.purgedAtMillis != Long.MAX_VALUE,
+                    message,
+                    "overtook an earlier message of its key");
         }
         if (network.fault(0.03)) {
             return;
@@ -515,6 +572,7 @@ final class ShareSimulation {
         long sentMillis = network.nowMillis();
         network.<ShareReply>callUntilDone(respond -> coordinator.handle(command.build(), respond), reply -> {
             if (succeeds && reply.getSettled().getNotLeased(0).getOffsetsCount() == 0) {
+                check(sentMillis <= message.purgedAtMillis, message, "was acknowledged after a purge");
                 check(!message.deadLettered, message, "was acknowledged as a dead letter");
                 check(count == message.latestCount, message, "was acknowledged with an expired lease");
                 message.acknowledged = true;

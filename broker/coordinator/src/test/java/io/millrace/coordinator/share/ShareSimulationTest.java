@@ -60,6 +60,25 @@ class ShareSimulationTest {
         assertThat(resets).isGreaterThan(SEEDS.size());
     }
 
+    @Test
+    @Tag("seeds")
+    void pausesStopDeliveriesAndPurgesRepeatNoMessage() {
+        int pauses = 0;
+        int purgedLeases = 0;
+        List<Integer> seeds = Scale.CURRENT.seeds(200);
+        for (int seed : seeds) {
+            ShareSimulation simulation = new ShareSimulation(seed, Scenario.OPERATIONS, ShareSimulation.Bug.NONE);
+            assertThatCode(() -> simulation.run(/* withResets= */ false))
+                    .as("seed %d", seed)
+                    .doesNotThrowAnyException();
+            pauses += simulation.pauses;
+            purgedLeases += simulation.purgedLeases;
+        }
+        if (Scale.CURRENT.hasManySeeds()) {
+            assertThat(List.of(pauses, purgedLeases)).allMatch(count -> count > seeds.size());
+        }
+    }
+
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     @Tag("mutants")

@@ -55,6 +55,11 @@ public final class ShareMeters {
         Gauge.builder("millrace.share.paused.groups", () -> shares.total(ShareStateMachine.Load::pausedGroups))
                 .description("Share groups of this broker that their circuit breaker has paused.")
                 .register(registry);
+        Gauge.builder(
+                        "millrace.share.operator.paused.groups",
+                        () -> shares.total(ShareStateMachine.Load::groupsPausedByOperator))
+                .description("Share groups of this broker that an operator has paused.")
+                .register(registry);
         registerBacklogs(shares::backlogs);
     }
 

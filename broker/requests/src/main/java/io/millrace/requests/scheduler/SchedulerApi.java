@@ -165,6 +165,18 @@ public final class SchedulerApi {
     }
 
     /**
+     * Cancels the delayed messages that a topic has now, unless their delivery has started. Half messages stay.
+     * Requires {@code WRITE} on the topic. After a failure, some of the messages may be cancelled.
+     */
+    public CompletionStage<Void> cancelDelayedMessages(String topic, RequestContext caller) {
+        return schedulers.cancelDelayed(
+                authorized(caller, Operation.WRITE, topic),
+                SchedulerCommand.CancelDelayed.getDefaultInstance(),
+                access.owner(caller),
+                timeouts.timeoutMillis(caller));
+    }
+
+    /**
      * Describes a message without its record. Requires {@code DESCRIBE} on the topic. Fails with
      * {@code UNKNOWN_SCHEDULED_MESSAGE}.
      */

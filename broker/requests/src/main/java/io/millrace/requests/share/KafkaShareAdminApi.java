@@ -137,7 +137,7 @@ public final class KafkaShareAdminApi {
         }
         Map<String, ?> details = Map.of("settings", changes, "reset", reset);
         return access.audited(caller, Resource.group(group), "alter-share-group", details, () -> admin.alter(
-                        kafkaCommand(group), changes, reset, caller)
+                        kafkaCommand(group), changes, reset, /* mustExist= */ false, caller)
                 .thenAccept(done -> {}));
     }
 

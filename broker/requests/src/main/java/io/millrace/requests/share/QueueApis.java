@@ -1,6 +1,7 @@
 package io.millrace.requests.share;
 
 import io.millrace.requests.group.GroupApi;
+import io.millrace.requests.scheduler.SchedulerApi;
 
 /** The operations of work queues, as the listeners see them. Thread-safe. */
 public record QueueApis(
@@ -10,13 +11,13 @@ public record QueueApis(
         ShareOffsetsApi offsets,
         DeadLetterApi deadLetters,
         ShareBackupApi backups) {
-    public static QueueApis create(ShareBackend backend, GroupApi groups) {
+    public static QueueApis create(ShareBackend backend, GroupApi groups, SchedulerApi scheduler) {
         ShareApi shares = new ShareApi(backend);
         return new QueueApis(
                 shares,
                 new ReceiveApi(shares),
                 new ShareAdminApi(backend),
-                new ShareOffsetsApi(backend, groups),
+                new ShareOffsetsApi(backend, groups, scheduler),
                 new DeadLetterApi(backend),
                 new ShareBackupApi(backend));
     }

@@ -100,7 +100,9 @@ public final class ShareAdminApi {
     /**
      * Changes a group's settings and returns all of them. Creates the group if necessary. Requires
      * {@code ALTER_CONFIGS} on the group. With a {@code dead.letter.topic}, {@link #checkChange} requires more.
-     * Fails with {@code TOO_MANY_GROUPS}, or with {@code INVALID_REQUEST} for an unknown setting or an invalid value.
+     * Fails with {@code TOO_MANY_GROUPS}, {@code INVALID_REQUEST} for an unknown setting or an invalid value,
+     * {@code POLICY_VIOLATION} if a value needs a higher feature level, or {@code UNKNOWN_GROUP} if the group must
+     * exist.
      */
     public CompletionStage<AlterShareGroupResponse> alterShareGroup(
             AlterShareGroupRequest request, RequestContext caller) {
@@ -109,7 +111,12 @@ public final class ShareAdminApi {
         return access.change(
                 caller, Operation.ALTER_CONFIGS, Resource.group(group), "alter-share-group", details, () -> {
                     checkName("group", group);
-                    return alter(command(group), request.getSettingsMap(), request.getResetList(), caller)
+                    return alter(
+                                    command(group),
+                                    request.getSettingsMap(),
+                                    request.getResetList(),
+                                    request.getMustExist(),
+                                    caller)
                             .thenApply(altered -> AlterShareGroupResponse.newBuilder()
                                     .putAllSettings(new TreeMap<>(altered.getSettingsMap()))
                                     .build());
@@ -118,13 +125,17 @@ public final class ShareAdminApi {
 
     /** Changes the settings of a group on which the caller has {@code ALTER_CONFIGS}. */
     CompletionStage<ShareReply.Described> alter(
-            ShareCommand.Builder command, Map<String, String> requested, List<String> reset, RequestContext caller) {
+            ShareCommand.Builder command,
+            Map<String, String> requested,
+            List<String> reset,
+            boolean mustExist,
+            RequestContext caller) {
         ShareCoordinatorClient writer = backend.writer(caller);
         long deadline = backend.deadline(caller);
         Map<String, String> changes = ShareSettings.CATALOG.canonical(requested);
         command.getAlterBuilder().setRunAs(CommonMessages.encode(access.runAs(caller)));
         return checkChange(command.getGroup(), changes, reset, caller)
-                .thenCompose(done -> writer.alter(command, changes, reset, deadline));
+                .thenCompose(done -> writer.alter(command, changes, reset, mustExist, deadline));
     }
 
     /**
@@ -135,6 +146,7 @@ public final class ShareAdminApi {
     CompletionStage<Void> checkChange(
             String group, Map<String, String> changes, List<String> reset, RequestContext caller) {
         ShareCoordinatorClient.validate(changes, reset);
+        ShareSettings.requireFeatureLevel(changes, backend.topics().metadata().featureLevel());
         boolean checksRights = !access.isSuperUser(caller) && !(changes.isEmpty() && reset.isEmpty());
         if (!checksRights && Collections.disjoint(changes.keySet(), ShareSettings.EXPRESSIONS)) {
             return CompletableFuture.completedFuture(null);
@@ -189,11 +201,22 @@ public final class ShareAdminApi {
      */
     public CompletionStage<DeleteShareGroupResponse> deleteShareGroup(
             DeleteShareGroupRequest request, RequestContext caller) {
-        String group = request.getGroup();
+        return deleteAfterTopics(request.getGroup(), List.of(), caller);
+    }
+
+    /**
+     * Like {@link #deleteShareGroup}, for a caller that has just deleted topics. If the group reads no other topic, its
+     * members and leases do not prevent the deletion, even if its coordinator has not learned of those deletions yet.
+     *
+     * @param deletedTopicIds topics whose deletion the controller has confirmed
+     */
+    public CompletionStage<DeleteShareGroupResponse> deleteAfterTopics(
+            String group, List<Long> deletedTopicIds, RequestContext caller) {
+        var delete = ShareCommand.Delete.newBuilder().addAllDeletedTopicIds(deletedTopicIds);
         return access.change(caller, Operation.DELETE, Resource.group(group), "delete-share-group", Map.of(), () -> {
             checkName("group", group);
             return backend.writer(caller)
-                    .send(command(group).setDelete(ShareCommand.Delete.getDefaultInstance()), backend.deadline(caller))
+                    .send(command(group).setDelete(delete), backend.deadline(caller))
                     .thenApply(done -> DeleteShareGroupResponse.getDefaultInstance());
         });
     }
@@ -204,10 +227,12 @@ public final class ShareAdminApi {
 
     private CompletionStage<ShareGroupDescription> describe(
             String name, ShareReply.Described group, boolean withAge, RequestContext caller) {
+        ShareSettings settings = ShareSettings.of(group.getSettingsMap());
         ShareGroupDescription.Builder description = ShareGroupDescription.newBuilder()
                 .setGroup(name)
                 .putAllSettings(new TreeMap<>(group.getSettingsMap()))
                 .setPaused(group.getPaused())
+                .setPausedByOperator(settings.paused())
                 .setMemoryFull(group.getMemoryFull())
                 .setCoordinator(group.getCoordinator());
         // Both are sums over all topics. A key is also a part of a record, and an expression can select any part.
@@ -233,7 +258,7 @@ public final class ShareAdminApi {
                     .addAllTopics(topics));
         }
         Map<ShareReply.PartitionProgress, CompletableFuture<ShareGroupPartition>> partitions = new LinkedHashMap<>();
-        boolean readCommitted = ShareSettings.of(group.getSettingsMap()).readCommitted();
+        boolean readCommitted = settings.readCommitted();
         PartitionReader reader = backend.reader(caller).withIsolation(readCommitted);
         for (ShareReply.PartitionProgress progress : group.getPartitionsList()) {
             visibleName(progress.getPartition().getTopicId(), caller)

@@ -24,6 +24,7 @@ import io.millrace.coordinator.share.lane.OffsetRuns;
 import io.millrace.coordinator.share.protocol.Classification;
 import io.millrace.coordinator.share.protocol.ShareEffect;
 import io.millrace.coordinator.share.protocol.ShareLimits;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.errors.RequestError;
 import io.millrace.node.capacity.Owner;
 import io.millrace.protocol.TopicName;
@@ -128,6 +129,8 @@ public final class ShareBackupApi {
         backup.getCursorsList().forEach(cursor -> state.addCursors(cursor(cursor)));
         backup.getMessagesList().forEach(message -> state.addMessages(message(message)));
         ShareCoordinatorClient.validate(backup.getSettingsMap(), List.of());
+        ShareSettings.requireFeatureLevel(
+                backup.getSettingsMap(), backend.topics().metadata().featureLevel());
         try {
             addLanes(backup, state);
             // A record that fails this check would damage the group in the next replay.

@@ -16,10 +16,13 @@ import io.millrace.errors.TopicError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.PurgeShareGroupRequest;
+import io.millrace.protocol.v1.PurgeShareGroupResponse;
 import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.protocol.v1.ResetOffsetsResponse;
 import io.millrace.requests.group.GroupApi;
 import io.millrace.requests.request.RequestContext;
+import io.millrace.requests.scheduler.SchedulerApi;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -30,11 +33,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The operations that change the start offsets of a share group without members. Thread-safe.
+ * The operations that change the start offsets of a share group. Thread-safe.
  *
  * <p>Any method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A change
- * fails with {@code GROUP_NOT_EMPTY} if the group has members. A malformed field causes {@code INVALID_REQUEST}. A
- * request to a coordinator can fail with {@code COORDINATOR_UNAVAILABLE}, {@code OVERLOADED} or
+ * other than a purge fails with {@code GROUP_NOT_EMPTY} if the group has members. A malformed field causes
+ * {@code INVALID_REQUEST}.
+ *
+ * <p>A request to a coordinator can fail with {@code COORDINATOR_UNAVAILABLE}, {@code OVERLOADED} or
  * {@code REQUEST_TIMED_OUT}, and a change also with {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}. A new coordinator
  * also reports {@code COORDINATOR_UNAVAILABLE} while it waits for the members to rejoin.
  */
@@ -52,10 +57,12 @@ public final class ShareOffsetsApi {
 
     private final ShareBackend backend;
     private final GroupApi groups;
+    private final SchedulerApi scheduler;
 
-    ShareOffsetsApi(ShareBackend backend, GroupApi groups) {
+    ShareOffsetsApi(ShareBackend backend, GroupApi groups, SchedulerApi scheduler) {
         this.backend = backend;
         this.groups = groups;
+        this.scheduler = scheduler;
     }
 
     /**
@@ -97,6 +104,52 @@ public final class ShareOffsetsApi {
         return request.getDryRun() || plan.isEmpty()
                 ? CompletableFuture.completedFuture(plan)
                 : backend.writer(caller).sendOrCreate(command, deadline).thenApply(done -> plan);
+    }
+
+    /**
+     * Finishes all of a group's messages of a topic. Requires {@code DELETE} on the group and {@code READ} on the
+     * topic. Cancelling the delayed messages also requires {@code WRITE} on the topic. Fails with
+     * {@code UNKNOWN_GROUP}, {@code UNKNOWN_TOPIC}, {@code INVALID_TOPIC_NAME}, {@code NO_LEADER}, or
+     * {@code POLICY_VIOLATION} if the group exceeds a fair share. After a failure, delayed messages may be cancelled.
+     */
+    public CompletionStage<PurgeShareGroupResponse> purgeShareGroup(
+            PurgeShareGroupRequest request, RequestContext caller) {
+        String group = request.getGroup();
+        backend.access().require(caller, Operation.READ, Resource.topic(request.getTopic()));
+        Map<String, ?> details = Map.of("topic", request.getTopic(), "cancelDelayed", request.getCancelDelayed());
+        return backend.access()
+                .change(caller, Operation.DELETE, Resource.group(group), "purge-share-group", details, () -> {
+                    checkName("group", group);
+                    ResettableTopic topic = resettableTopic(request.getTopic(), caller);
+                    // The delayed messages go first, or one could reach the topic between the two steps.
+                    CompletionStage<?> cancelled = request.getCancelDelayed()
+                            ? cancelDelayed(group, topic, caller)
+                            : CompletableFuture.completedFuture(topic);
+                    return cancelled
+                            .thenComposeAsync(done -> endsOf(topic, caller), backend.executor())
+                            .thenCompose(ends -> backend.writer(caller)
+                                    .send(command(group).setPurge(ends), backend.deadline(caller)))
+                            .thenApply(done -> PurgeShareGroupResponse.getDefaultInstance());
+                });
+    }
+
+    /** Looks the group up first, so that a misspelt name cancels nothing. */
+    private CompletionStage<Void> cancelDelayed(String group, ResettableTopic topic, RequestContext caller) {
+        return backend.coordinators(caller)
+                .describe(group, backend.deadline(caller))
+                .thenComposeAsync(found -> scheduler.cancelDelayedMessages(topic.name(), caller), backend.executor());
+    }
+
+    private CompletionStage<ShareCommand.StartOffsets.Builder> endsOf(ResettableTopic topic, RequestContext caller) {
+        CompletionStage<ShareCommand.StartOffsets.Builder> all =
+                CompletableFuture.completedFuture(withoutOffsets(topic.id()));
+        for (int i = 0; i < topic.partitions(); i++) {
+            int partition = i;
+            all = all.thenCombine(
+                    backend.reader(caller).offsets(new PartitionKey(topic.id(), partition)),
+                    (ends, log) -> ends.putOffsets(partition, log.highWatermark()));
+        }
+        return all;
     }
 
     /**

@@ -137,7 +137,9 @@ final class ShareGroupTracer {
     }
 
     private ShareMessage.Builder describe(GroupTrace group, Letters letters, SchemaLookup lookup) {
-        String pause = group.getPaused() ? " The circuit breaker has paused the group." : "";
+        String pause = group.getPausedByOperator()
+                ? " An operator has paused the group."
+                : group.getPaused() ? " The circuit breaker has paused the group." : "";
         if (group.hasMessage()) {
             ShareMessage.Builder message = unfinished(target.topic(), group.getMessage());
             return message.setSummary(message.getSummary() + pause)

@@ -7,6 +7,7 @@ import akka.http.javadsl.model.HttpResponse;
 import akka.stream.javadsl.Source;
 import akka.util.ByteString;
 import io.millrace.errors.RequestError;
+import io.millrace.protocol.v1.DescribeScheduledMessageRequest;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
@@ -20,6 +21,7 @@ import io.millrace.requests.memory.OutboundResponse;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.produce.ProduceApi;
 import io.millrace.requests.request.RequestContext;
+import io.millrace.requests.scheduler.SchedulerApi;
 import io.millrace.requests.schema.PayloadDecoder;
 import java.time.Duration;
 import java.util.List;
@@ -27,6 +29,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * The endpoints that produce and fetch a few plain records, for the console and for scripts. JSON is many times larger
@@ -48,7 +51,12 @@ final class RecordEndpoints {
     private RecordEndpoints() {}
 
     static List<HttpEndpoint> endpoints(Apis apis) {
-        return List.of(
+        Stream<HttpEndpoint> scheduled = Transcoder.endpoints(
+                SchedulerServiceGrpc.getDescribeScheduledMessageMethod(),
+                ScheduledMessage.class,
+                (request, caller) ->
+                        charged(apis, caller, account -> describe(apis.scheduler(), request, caller, account)));
+        Stream<HttpEndpoint> others = Stream.of(
                 Transcoder.endpoint(
                         MessageServiceGrpc.getProduceMethod(),
                         Produced.class,
@@ -59,17 +67,30 @@ final class RecordEndpoints {
                         Fetched.class,
                         (request, caller) -> charged(
                                 apis, caller, account -> fetch(apis.fetch(), request.toBuilder(), caller, account))),
-                Transcoder.endpoint(
-                        SchedulerServiceGrpc.getDescribeScheduledMessageMethod(),
-                        ScheduledMessage.class,
-                        (request, caller) -> apis.scheduler()
-                                .describe(request.getId(), caller)
-                                .thenApply(Json::ok)),
                 HttpEndpoint.query("/api/v1/actions/decode-payloads", request -> apis.schemas()
                                 .decodePayloads(
                                         Json.read(request.body(), PayloadDecoder.Request.class), request.caller())
                                 .thenApply(Json::ok))
                         .returning(PayloadDecoder.Response.class));
+        return Stream.concat(others, scheduled).toList();
+    }
+
+    private static CompletionStage<Object> describe(
+            SchedulerApi api,
+            DescribeScheduledMessageRequest request,
+            RequestContext caller,
+            ResponseMemoryPool.Account account) {
+        return api.describeScheduledMessage(request, caller, account).thenApply(message -> {
+            if (message.hasRecord()) {
+                account.newReservation().resize(jsonBytes(message.getRecord()));
+            }
+            return message;
+        });
+    }
+
+    /** Returns the estimated memory for converting a record to JSON. */
+    private static long jsonBytes(Record record) {
+        return 4L * record.getSerializedSize() + ELEMENT_BYTES * (1 + record.getHeadersCount());
     }
 
     private static CompletionStage<Object> produce(
@@ -103,8 +124,7 @@ final class RecordEndpoints {
             reserved.onSent().run(); // the next reservation replaces this one
             account.newReservation()
                     .resize(records.stream()
-                            .mapToLong(record ->
-                                    4L * record.getSerializedSize() + ELEMENT_BYTES * (1 + record.getHeadersCount()))
+                            .mapToLong(RecordEndpoints::jsonBytes)
                             .sum());
             return new Fetched(
                     records,

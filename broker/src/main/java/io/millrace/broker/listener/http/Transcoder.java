@@ -35,12 +35,20 @@ final class Transcoder {
     }
 
     private static <Q extends Message, R extends Message> Stream<HttpEndpoint> endpointsOf(RpcBinding<Q, R> rpc) {
-        HttpBinding first = bindingOf(rpc.method());
         Class<?> responseType = prototype(rpc.method().getResponseMarshaller()).getClass();
         BiFunction<Q, RequestContext, CompletionStage<HttpResponse>> handler =
                 rpc.handler().andThen(response -> response.thenApply(Json::ok));
+        return endpoints(rpc.method(), responseType, handler);
+    }
+
+    /** Like {@link #endpoint}, for an RPC with additional bindings. */
+    static <Q extends Message> Stream<HttpEndpoint> endpoints(
+            MethodDescriptor<Q, ?> method,
+            Class<?> responseType,
+            BiFunction<Q, RequestContext, CompletionStage<HttpResponse>> handler) {
+        HttpBinding first = bindingOf(method);
         return Stream.concat(Stream.of(first), first.getAdditionalBindingsList().stream())
-                .map(binding -> endpoint(rpc.method(), binding, responseType, handler));
+                .map(binding -> endpoint(method, binding, responseType, handler));
     }
 
     /** Creates an endpoint whose handler builds the response itself, with a body of the given type. */

@@ -179,6 +179,7 @@ public final class RpcTable {
                 bind(
                         QueueServiceGrpc.getRedriveDeadLettersMethod(),
                         apis.queues().deadLetters()::redriveDeadLetters),
+                bind(QueueServiceGrpc.getPurgeShareGroupMethod(), apis.queues().offsets()::purgeShareGroup),
                 bind(QueueServiceGrpc.getPurgeDeadLettersMethod(), apis.queues().deadLetters()::purgeDeadLetters),
                 bind(
                         QueueServiceGrpc.getRedriveDeadLetterMethod(),

@@ -3,6 +3,7 @@ import uPlot from '../lib/uplot.js';
 import { get, useLoad } from '../api.js';
 import { bytes, compact, count, duration, sentence, sum, time, words } from '../format.js';
 import { Card, Facts, html, loaded, Page, Warnings } from '../ui.js';
+import { LargestQueues } from './queues.js';
 
 /** These have enough contrast in both themes. */
 const COLORS = ['#15a0b8', '#e8850c'];
@@ -23,7 +24,8 @@ export const Overview = ({ status }) => html`
         'Under-replicated': count(sum(statistics, one => one.underReplicated)),
         'Without a leader': count(Math.max(0, ...statistics.map(one => one.offlinePartitions))),
       }} />
-      <${Charts} />`;
+      <${Charts} />
+      <${LargestQueues} />`;
   })}<//>`;
 
 /** Returns the points of the charts, up to now. A point without values interrupts the lines. */

@@ -4,12 +4,14 @@ import { count, duration, inBase64, plural, sentence, sum, time } from '../forma
 import { totalColumn, withTotals } from '../measure.js';
 import { excerpt, RecordView } from '../record.js';
 import {
-  Action, badge, Card, CloseButton, Dialog, Empty, Facts, go, html, link, loaded, Page, partitionLink, Settings, Table,
-  Tabs, traceLink,
+  Action, badge, Card, Check, CloseButton, Dialog, Empty, Facts, Field, go, html, link, loaded, Page, partitionLink,
+  Settings, Table, Tabs, traceLink,
 } from '../ui.js';
 import { ResetOffsets } from './groups.js';
 
-const stateOf = group => group.paused ? 'PAUSED' : 'ACTIVE';
+const LARGEST_SHOWN = 5;
+
+const stateOf = group => group.pausedByOperator ? 'PAUSED_BY_OPERATOR' : group.paused ? 'PAUSED_BY_BREAKER' : 'ACTIVE';
 const oldestAge = ({ oldestAgeMillis: millis, oldestAgeIsLowerBound }) =>
   !oldestAgeIsLowerBound ? duration(millis) : millis == null ? '?' : `≥ ${duration(millis)}`;
 
@@ -46,9 +48,55 @@ function QueueList() {
     <//><//>`;
 }
 
+/** The card of the overview. It is absent while there is no queue to show. */
+export function LargestQueues() {
+  const shown = useRef(new Set());
+  const list = useLoad(previous => loadQueues(previous, shown.current), [], 5000);
+  const groups = list.data ?? [];
+  const measured = groups.filter(one => one.totals).sort((a, b) => b.totals.backlog - a.totals.backlog);
+  const largest = measured.slice(0, LARGEST_SHOWN);
+  const backlog = plural(sum(measured, one => one.totals.backlog), 'message');
+  shown.current = new Set(largest.map(one => one.group));
+  return (groups.length > 0 || list.error) && html`
+    <${Card} title="Queue backlog">${loaded(list, () => html`
+      <p class="muted">
+        ${measured.length < groups.length && 'At least '}${backlog} in ${plural(groups.length, 'share group')}.
+      </p>
+      <${Table} rows=${largest} empty="No backlog could be measured." columns=${[
+        ['Share group', one => one.group, name => link('queues', name)],
+        ['State', stateOf, badge],
+        totalColumn('Backlog', 'backlog', count),
+        totalColumn('Oldest message', 'oldestAgeMillis', (_, totals) => oldestAge(totals)),
+      ]} />`)}
+    <//>`;
+}
+
+/** A group that was deleted meanwhile must not be created again. */
+const alter = (group, settings, reset) => change('alter-share-group', { group, settings, reset, mustExist: true });
+
+function Purge({ group, partitions = [] }) {
+  const run = ({ topic, delayed }) => change('purge-share-group', { group, topic, cancelDelayed: Boolean(delayed) });
+  const topics = Object.fromEntries(partitions.map(one => [one.topic, one.topic]));
+  return partitions.length > 0 && html`
+    <${Action} label="Purge messages" title="Purge the messages of ${group}" danger run=${run}>
+      <p>This discards the group's waiting, retrying and leased messages. The records stay in the topic.</p>
+      <${Field} label="Topic" name="topic" options=${topics} />
+      <${Check} label="Also cancel the topic's delayed messages, for all of its readers" name="delayed" />
+    <//>`;
+}
+
 function Queue({ group, tab }) {
   const description = useLoad(() => get('share-groups', group));
   const actions = html`
+    ${!description.data?.pausedByOperator && html`
+      <${Action} label="Pause" title="Pause ${group}" run=${() => alter(group, { paused: 'true' }, [])}>
+        <p>This stops all deliveries. Consumers can finish the messages that they hold.</p>
+      <//>`}
+    ${description.data?.paused && html`
+      <${Action} label="Resume" title="Resume ${group}" run=${() => alter(group, {}, ['paused'])}>
+        <p>This continues the deliveries, even if the circuit breaker has paused them.</p>
+      <//>`}
+    <${Purge} group=${group} partitions=${description.data?.partitions} />
     <${ResetOffsets} action="reset-share-group" ...${description.data}>
       <p>This discards pending retries and delivery counts. Dead letters stay.</p>
     <//>
@@ -75,8 +123,7 @@ function Queue({ group, tab }) {
             ? topics.map(topic => html`<${DeadLetters} key=${topic} group=${group} topic=${topic} />`)
             : html`<${Empty}>The group has not read a topic yet.<//>`)}
           ${tab === 'settings' && html`
-            <${Settings} of=${data.settings}
-              save=${(settings, reset) => change('alter-share-group', { group, settings, reset })} />`}`;
+            <${Settings} of=${data.settings} save=${(settings, reset) => alter(group, settings, reset)} />`}`;
       })}
     <//>`;
 }

@@ -1,10 +1,11 @@
 import { useRef, useState } from '../lib/hooks.js';
 import { change, get, query, reloadAll, useLoad } from '../api.js';
-import { bytes, count, duration, parsePairs, plural, sum, time } from '../format.js';
+import { bytes, count, duration, inBase64, parsePairs, plural, sum, time } from '../format.js';
 import { totalColumn, withTotals } from '../measure.js';
+import { RecordView } from '../record.js';
 import {
-  Action, badge, Card, Check, Facts, Failure, Field, go, html, link, loaded, Page, partitionLink, Settings, Table, Tabs,
-  Warnings,
+  Action, badge, Card, Check, CloseButton, Dialog, Empty, Facts, Failure, Field, go, html, link, loaded, Page,
+  partitionLink, Settings, Table, Tabs, Warnings,
 } from '../ui.js';
 import { Consumers } from './consumers.js';
 import { Messages, Produce } from './messages.js';
@@ -180,6 +181,7 @@ function Partitions({ topic: { name, partitions }, states }) {
 
 function Scheduled({ topic }) {
   const list = useLoad(() => get('topics', topic, 'scheduled'));
+  const [selected, select] = useState();
   return html`
     <${Card} title="Scheduled messages">${loaded(list, ({ messages, total }) => html`
       ${total > messages.length
@@ -191,11 +193,25 @@ function Scheduled({ topic }) {
         ['Due', one => time(one.deliverAtMillis)],
         ['Partition', one => one.partition],
         ['Size', one => one.sizeBytes, bytes],
+        ['', ({ id }) => html`<button onClick=${() => select(id)}>View</button>`],
         ['', ({ id }) => html`
           <${Action} label="Cancel message" title="Cancel message ${id}" danger run=${() => cancel(id)}>
             <p>The message will not be delivered, unless its delivery has already started.</p>
           <//>`],
       ]} />`)}
+      ${selected && html`<${ScheduledRecord} id=${selected} onClose=${() => select()} />`}
+    <//>`;
+}
+
+/** The record is loaded only on request, because it needs READ on the topic, and the list only DESCRIBE. */
+function ScheduledRecord({ id, onClose }) {
+  const message = useLoad(() => get('scheduled', id, 'record'), [id], 0);
+  return html`
+    <${Dialog} title="Scheduled message ${id}" onClose=${onClose}>
+      ${loaded(message, ({ record }) => record
+        ? html`<${RecordView} record=${inBase64(record)} />`
+        : html`<${Empty}>The message is no longer scheduled.<//>`)}
+      <div class="row end"><${CloseButton}>Close<//></div>
     <//>`;
 }
 

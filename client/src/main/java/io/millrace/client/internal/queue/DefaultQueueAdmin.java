@@ -18,6 +18,7 @@ import io.millrace.protocol.v1.ListDeadLettersRequest;
 import io.millrace.protocol.v1.ListDeadLettersResponse;
 import io.millrace.protocol.v1.ListShareGroupsRequest;
 import io.millrace.protocol.v1.PurgeDeadLettersRequest;
+import io.millrace.protocol.v1.PurgeShareGroupRequest;
 import io.millrace.protocol.v1.QueueServiceGrpc;
 import io.millrace.protocol.v1.RedriveDeadLetterRequest;
 import io.millrace.protocol.v1.RedriveDeadLettersRequest;
@@ -44,7 +45,8 @@ public final class DefaultQueueAdmin implements QueueAdmin {
         return call(QueueServiceGrpc.getListShareGroupsMethod(), ListShareGroupsRequest.getDefaultInstance())
                 .getGroupsList()
                 .stream()
-                .map(group -> new ShareGroupListing(group.getGroup(), group.getMembers(), group.getPaused()))
+                .map(group -> new ShareGroupListing(
+                        group.getGroup(), group.getMembers(), group.getPaused(), group.getPausedByOperator()))
                 .toList();
     }
 
@@ -71,12 +73,32 @@ public final class DefaultQueueAdmin implements QueueAdmin {
 
     @Override
     public Map<String, String> alterGroup(String group, Map<String, String> changes, Collection<String> reset) {
+        return alter(group, changes, reset, /* mustExist= */ false);
+    }
+
+    @Override
+    public Map<String, String> alterExistingGroup(String group, Map<String, String> changes, Collection<String> reset) {
+        return alter(group, changes, reset, /* mustExist= */ true);
+    }
+
+    private Map<String, String> alter(
+            String group, Map<String, String> changes, Collection<String> reset, boolean mustExist) {
         var request = AlterShareGroupRequest.newBuilder()
+                .setMustExist(mustExist)
                 .setGroup(group)
                 .putAllSettings(changes)
                 .addAllReset(reset);
         return QueueResponses.sorted(call(QueueServiceGrpc.getAlterShareGroupMethod(), request.build())
                 .getSettingsMap());
+    }
+
+    @Override
+    public void purgeGroup(String group, String topic, boolean cancelDelayed) {
+        var request = PurgeShareGroupRequest.newBuilder()
+                .setGroup(group)
+                .setTopic(topic)
+                .setCancelDelayed(cancelDelayed);
+        call(QueueServiceGrpc.getPurgeShareGroupMethod(), request.build());
     }
 
     @Override

@@ -27,7 +27,7 @@ final class RollingUpgrade {
     private static final Duration BURST_INTERVAL = Duration.ofSeconds(2);
 
     private static final String SET_PRIORITY =
-            "queue configure ranked --config priority=key=='urgent'?9:0 --config priority.strict=true";
+            "queue configure ranked --create --config priority=key=='urgent'?9:0 --config priority.strict=true";
     private static final String SET_QUOTA = "quota set --client-id importer --request-percentage 50";
 
     private final UpgradedCluster cluster;

@@ -72,6 +72,9 @@ public final class SchedulerStateMachine
     /** No further work starts in a decision that has changed this many entries. */
     private static final int CHANGES_MAX = 2_000;
 
+    /** The most messages that one decision cancels. It leaves a part of {@link #CHANGES_MAX} for due deliveries. */
+    private static final int CANCELLATIONS_MAX = CHANGES_MAX / 2;
+
     /** The longest sleep while messages wait, because the cluster time can jump. */
     private static final long SLEEP_MILLIS_MAX = 1_000;
 
@@ -168,6 +171,7 @@ public final class SchedulerStateMachine
             case STORE -> respond(store(topicId, command.getStore(), caller), nowMillis);
             case SKIP_IDS -> respond(skipIds(), nowMillis);
             case CANCEL -> respond(withEntry(topicId, command.getCancel(), this::cancel), nowMillis);
+            case CANCEL_DELAYED -> respond(cancelDelayed(topicId, command.getCancelDelayed()), nowMillis);
             case COMMIT -> respond(withEntry(topicId, command.getCommit(), this::commit), nowMillis);
             case DESCRIBE -> respond(withEntry(topicId, command.getDescribe(), entry -> found(entry)), nowMillis);
             case LIST_MESSAGES -> respond(list(topicId, command.getListMessages()), nowMillis);
@@ -335,6 +339,25 @@ public final class SchedulerStateMachine
     private SchedulerReply cancel(IndexEntry entry) {
         boolean inTime = IndexEntries.canBecome(entry, MessageStatus.CANCELLED);
         return found(inTime ? finish(entry, MessageStatus.CANCELLED, table.nextNumber()) : entry);
+    }
+
+    private SchedulerReply cancelDelayed(long topicId, SchedulerCommand.CancelDelayed range) {
+        long lastId = range.getLastId() == 0 ? table.nextId() - 1 : range.getLastId();
+        List<IndexEntry> pending = table.after(topicId, range.getAfterId()).stream()
+                .takeWhile(entry -> entry.getId() <= lastId)
+                .filter(entry -> entry.getStatus() == MessageStatus.PENDING)
+                .limit(CANCELLATIONS_MAX)
+                .toList();
+        long rank = table.nextNumber();
+        pending.forEach(entry -> finish(entry, MessageStatus.CANCELLED, rank));
+        append(table.counters()); // A deposed coordinator lacks the newer messages, and must not respond.
+        if (pending.size() < CANCELLATIONS_MAX) {
+            return DONE;
+        }
+        var remaining = range.toBuilder()
+                .setAfterId(pending.get(pending.size() - 1).getId())
+                .setLastId(lastId);
+        return SchedulerReply.newBuilder().setRemaining(remaining).build();
     }
 
     /** A commit that arrives after a rollback or after the last check changes nothing. The reply shows that. */

@@ -45,6 +45,7 @@ final class MessageInspector {
                 .setGroup(state.name)
                 .setDamaged(state.damaged())
                 .setPaused(state.header().getPaused())
+                .setPausedByOperator(state.settings().paused())
                 .setScanned(cursor.getPosition() > offset)
                 .setFilter(state.settings().filter())
                 .setReadCommitted(state.settings().readCommitted())

@@ -327,7 +327,9 @@ final class ShareGroup {
                         : state.deadLetterAuthor().map(CommonMessages::encode));
         state.write(header);
         scans.failedExpressions.onSettingsChanged(before, state.settings().values());
-        if (state.settings().breakerPercent() == 0) {
+        // An operator that resumes a group expects deliveries. If the outage continues, the breaker opens again.
+        if (state.settings().breakerPercent() == 0
+                || ShareSettings.resumes(alter.getChangesMap(), alter.getResetList())) {
             breaker.close();
         }
         return describe(brokerId);
@@ -359,6 +361,15 @@ final class ShareGroup {
         if (!command.getKafka() && reply.hasWasReset()) {
             useNativeDefaultsIfNew();
         }
+        adoptIfWithoutConsumer();
+        return reply;
+    }
+
+    ShareReply purge(ShareCommand.StartOffsets ends, LongPredicate isDeleted) {
+        if (state.header().getSettingsOnly()) {
+            return rejected(new GroupError.UnknownGroup(state.name));
+        }
+        ShareReply reply = scans.purge(ends, isDeleted);
         adoptIfWithoutConsumer();
         return reply;
     }
@@ -503,11 +514,16 @@ final class ShareGroup {
                 state, id -> members.containsKey(id) ? members.get(id).clientId() : "");
     }
 
+    private boolean isPaused() {
+        return breaker.isOpen() || state.settings().paused();
+    }
+
     ShareGroupSummary.Builder summary() {
         return ShareGroupSummary.newBuilder()
                 .setGroup(state.name)
                 .setMembers(members.size())
-                .setPaused(breaker.isOpen());
+                .setPaused(isPaused())
+                .setPausedByOperator(state.settings().paused());
     }
 
     ShareReply describe(int brokerId) {
@@ -518,7 +534,7 @@ final class ShareGroup {
                 .putAllSettings(state.settings().values())
                 .addAllOverridden(state.header().getOverridesMap().keySet())
                 .setSettingsOnly(state.header().getSettingsOnly())
-                .setPaused(breaker.isOpen())
+                .setPaused(isPaused())
                 .setMemoryFull(new MemoryBudget(state, context).isFull())
                 .addAllExpressionFailures(scans.failedExpressions.describe())
                 .setCoordinator(brokerId);

@@ -20,6 +20,7 @@ final class ShareGroupIndex {
             int leased,
             int lanes,
             boolean paused,
+            boolean pausedByOperator,
             BacklogReport backlog,
             boolean full,
             boolean hasFailingExpression) {}
@@ -37,6 +38,7 @@ final class ShareGroupIndex {
                 state.index().leaseCount(),
                 state.lanes.laneCount(),
                 state.header().getPaused(),
+                state.settings().paused(),
                 group.backlog,
                 group.isFull,
                 group.hasFailingExpression);
@@ -71,6 +73,7 @@ final class ShareGroupIndex {
     ShareStateMachine.Load load(int tracked) {
         int leased = 0;
         int paused = 0;
+        int pausedByOperator = 0;
         int lanes = 0;
         List<BacklogReport> backlogs = new ArrayList<>();
         List<String> full = new ArrayList<>();
@@ -86,7 +89,8 @@ final class ShareGroupIndex {
             leased += group.leased();
             lanes += group.lanes();
             paused += group.paused() ? 1 : 0;
+            pausedByOperator += group.pausedByOperator() ? 1 : 0;
         }
-        return new ShareStateMachine.Load(tracked, lanes, leased, paused, backlogs, full, failing);
+        return new ShareStateMachine.Load(tracked, lanes, leased, paused, pausedByOperator, backlogs, full, failing);
     }
 }

@@ -35,6 +35,7 @@ import io.millrace.errors.GroupError;
 import io.millrace.errors.RequestError;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.ListShareGroupsResponse;
 import java.util.Comparator;
@@ -61,6 +62,7 @@ public final class ShareStateMachine
             int lanes,
             int leased,
             int pausedGroups,
+            int groupsPausedByOperator,
             List<BacklogReport> backlogs,
             List<String> fullGroups,
             List<String> groupsWithFailingExpressions) {}
@@ -192,8 +194,14 @@ public final class ShareStateMachine
             case SETTLE -> decide(command, group -> group.settle(command));
             case ALTER -> alter(command);
             case DESCRIBE -> decide(command, group -> group.describe(brokerId));
-            case DELETE -> withGroup(command, command.getKafka() ? this::deleteExceptKafkaConfigs : this::delete);
+            case DELETE ->
+                withGroup(
+                        command,
+                        group -> command.getKafka()
+                                ? deleteExceptKafkaConfigs(group)
+                                : delete(group, command.getDelete()));
             case RESET -> decide(command, group -> group.reset(command, isDeleted));
+            case PURGE -> decide(command, group -> group.purge(command.getPurge(), isDeleted));
             case LIST_GROUPS -> list(command);
             case TRACE_MESSAGE -> trace(command.getTraceMessage());
             case LIST_MESSAGES -> decide(command, group -> group.inspector().list(command.getListMessages()));
@@ -391,6 +399,15 @@ public final class ShareStateMachine
             configs.advance();
         }
         return reply;
+    }
+
+    /** A group whose topics are all deleted has no progress to lose, so its consumers do not prevent the deletion. */
+    private ShareReply delete(ShareGroup group, ShareCommand.Delete command) {
+        boolean hasTopics = group.state.cursors.keySet().stream()
+                .map(PartitionKey::topicId)
+                .anyMatch(id ->
+                        !isDeleted.test(id) && !command.getDeletedTopicIdsList().contains(id));
+        return hasTopics ? delete(group) : remove(group);
     }
 
     private ShareReply delete(ShareGroup group) {

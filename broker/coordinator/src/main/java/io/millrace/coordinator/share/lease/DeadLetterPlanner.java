@@ -79,6 +79,7 @@ public final class DeadLetterPlanner {
                         writing.stream().mapToLong(this::chargedBytes).sum(),
                         state.settings().deadLetterTopic(),
                         state.settings().copiesDeadLetters(),
+                        state.settings().copiesDeadLetterHeaders(),
                         state.deadLetterAuthor().orElseGet(state::assumedAuthor),
                         state.deadLetterAuthor().isEmpty()));
             }

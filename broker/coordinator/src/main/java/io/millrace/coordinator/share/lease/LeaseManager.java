@@ -394,6 +394,9 @@ public final class LeaseManager {
      * consumers cannot reject messages faster than they are written.
      */
     private int allowance() {
+        if (state.settings().paused()) {
+            return 0;
+        }
         MessageIndex index = state.index();
         // A lease stores its member id, which takes memory beyond that of the tracked message. While the owner has no
         // memory left, the group therefore grants only a few leases.

@@ -100,6 +100,7 @@ public sealed interface ShareEffect extends Effect {
             long sizeBytes,
             String namedTopic,
             boolean copiesRecords,
+            boolean copiesHeaders,
             RunAs author,
             boolean isAuthorAssumed)
             implements ShareEffect {

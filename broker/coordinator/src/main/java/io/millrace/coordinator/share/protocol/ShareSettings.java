@@ -4,6 +4,7 @@ import static io.millrace.controller.setting.TextType.oneOf;
 import static io.millrace.controller.setting.TextType.wholeNumbers;
 
 import io.millrace.common.net.ClientText;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.setting.Setting;
 import io.millrace.controller.setting.SettingCatalog;
 import io.millrace.controller.setting.SettingType;
@@ -24,6 +25,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,6 +38,7 @@ import org.jspecify.annotations.Nullable;
  * @param keyLeasesMax 0 if the leases of a fairness key are not limited
  * @param ttlMillis 0 if messages do not expire
  * @param breakerPercent 0 if the circuit breaker is off
+ * @param paused whether an operator has paused the group; the circuit breaker has its own state
  */
 public record ShareSettings(
         SortedMap<String, String> values,
@@ -47,6 +50,7 @@ public record ShareSettings(
         boolean deadLetters,
         String deadLetterTopic,
         boolean copiesDeadLetters,
+        boolean copiesDeadLetterHeaders,
         boolean renewable,
         int partitionLeasesMax,
         int sessionMillis,
@@ -62,11 +66,13 @@ public record ShareSettings(
         long backoffMillisMax,
         long ttlMillis,
         int breakerPercent,
-        long breakerPauseMillis) {
+        long breakerPauseMillis,
+        boolean paused) {
     public static final String FILTER = "filter";
     public static final String PRIORITY = "priority";
     public static final String FAIRNESS_KEY = "fairness.key";
     public static final String NAMED_TOPIC = "dead.letter.topic";
+    public static final String PAUSED = "paused";
     public static final List<String> EXPRESSIONS = List.of(FILTER, PRIORITY, FAIRNESS_KEY);
 
     /** The override of a group that a Kafka client has created. */
@@ -118,6 +124,12 @@ public record ShareSettings(
             FLAG,
             "false",
             "Whether a record in dead.letter.topic has the original key and value.");
+    private static final Setting<Boolean> DEAD_LETTER_HEADERS = define(
+            "dead.letter.headers",
+            null,
+            FLAG,
+            "false",
+            "Whether a record in dead.letter.topic has the original headers, key and value. Needs feature level 6.");
     private static final Setting<Boolean> RENEWABLE = define(
             "lease.renewable",
             "share.renew.acknowledge.enable",
@@ -212,7 +224,13 @@ public record ShareSettings(
             null,
             wholeNumbers(100, DAY_MILLIS),
             "30000",
-            "The interval between probes while the group is paused.");
+            "The interval between probes while the circuit breaker has paused the group.");
+    private static final Setting<Boolean> OPERATOR_PAUSE = define(
+            PAUSED,
+            null,
+            FLAG,
+            "false",
+            "Whether deliveries are stopped. Consumers can still settle and renew leases. Needs feature level 6.");
 
     /** Must come after the definitions. */
     public static final SettingCatalog CATALOG = new SettingCatalog("share group", DEFINED);
@@ -232,6 +250,19 @@ public record ShareSettings(
             "0",
             BACKOFF_MAX.name(),
             "30000");
+
+    /** The canonical values that release 3.0.0 would ignore or could not parse, by the name of their setting. */
+    private static final Map<String, Predicate<String>> QUEUE_OPERATIONS_VALUES = Map.of(
+            PAUSED,
+            "true"::equals,
+            DEAD_LETTER_HEADERS.name(),
+            "true"::equals,
+            DEFAULTS.name(),
+            "sqs"::equals,
+            RETRIES.name(),
+            "unlimited"::equals,
+            LEASE.name(),
+            millis -> millis.matches("[0-9]{1,2}"));
 
     public static final ShareSettings DEFAULT = of(Map.of());
 
@@ -261,7 +292,8 @@ public record ShareSettings(
                 get(all, ISOLATION).equals("read_committed"),
                 get(all, DEAD_LETTERS) || !get(all, DEAD_LETTER_TOPIC).isEmpty(),
                 get(all, DEAD_LETTER_TOPIC),
-                get(all, DEAD_LETTER_COPY),
+                get(all, DEAD_LETTER_COPY) || get(all, DEAD_LETTER_HEADERS),
+                get(all, DEAD_LETTER_HEADERS),
                 get(all, RENEWABLE),
                 get(all, LEASES_MAX).intValue(),
                 get(all, SESSION).intValue(),
@@ -277,7 +309,8 @@ public record ShareSettings(
                 get(all, BACKOFF_MAX),
                 get(all, TTL),
                 get(all, BREAKER_PERCENT).intValue(),
-                get(all, BREAKER_PAUSE));
+                get(all, BREAKER_PAUSE),
+                get(all, OPERATOR_PAUSE));
     }
 
     /** Returns the problem with a change, if it has an unknown name or an invalid value. */
@@ -298,9 +331,35 @@ public record ShareSettings(
         }
     }
 
+    /**
+     * Throws if a change has a value that not every broker of the cluster may know.
+     *
+     * @throws ApiException {@code POLICY_VIOLATION}
+     */
+    public static void requireFeatureLevel(Map<String, String> changes, int featureLevel) {
+        if (featureLevel >= FeatureRange.QUEUE_OPERATIONS_LEVEL) {
+            return;
+        }
+        CATALOG.canonical(changes).forEach((name, value) -> {
+            if (QUEUE_OPERATIONS_VALUES.getOrDefault(name, any -> false).test(value)) {
+                throw new RequestError.PolicyViolation(name + "=" + value + " needs feature level "
+                                + FeatureRange.QUEUE_OPERATIONS_LEVEL + ", but the cluster has level " + featureLevel
+                                + "; upgrade all brokers, and run `millrace cluster features upgrade`")
+                        .asException();
+            }
+        });
+    }
+
     /** Returns whether a change sets dead.letter.topic or turns on copying, which makes its caller their author. */
     public static boolean directsDeadLetters(Map<String, String> changes) {
-        return changes.containsKey(NAMED_TOPIC) || "true".equals(changes.get(DEAD_LETTER_COPY.name()));
+        return changes.containsKey(NAMED_TOPIC)
+                || "true".equals(changes.get(DEAD_LETTER_COPY.name()))
+                || "true".equals(changes.get(DEAD_LETTER_HEADERS.name()));
+    }
+
+    /** Returns whether a change asks for deliveries, by turning {@code paused} off or resetting it. */
+    public static boolean resumes(Map<String, String> changes, List<String> reset) {
+        return changes.containsKey(PAUSED) ? "false".equals(changes.get(PAUSED)) : reset.contains(PAUSED);
     }
 
     /** Returns whether the group has priorities or fairness keys. */

@@ -137,9 +137,7 @@ public final class ScanPlanner {
             ShareCommand.SubscribedTopic topic = start.getTopic();
             added +=
                     Math.max(0, topic.getPartitions() - cursorsOf(topic.getId()).size());
-            Optional<ApiError> error = isDeleted.test(topic.getId())
-                    ? Optional.of(new TopicError.UnknownTopic(topic.getName()))
-                    : checkNewCursors(topic, added);
+            Optional<ApiError> error = checkResettable(topic, added, isDeleted);
             if (error.isPresent()) {
                 return rejected(error.get());
             }
@@ -147,14 +145,52 @@ public final class ScanPlanner {
         }
         Set<Long> removed = new TreeSet<>(command.getRemovedTopicIdsList());
         removed.removeIf(id -> cursorsOf(id).isEmpty());
-        state.write(ShareGroupState.newRecord().setReset(reset.addAllRemovedTopicIds(removed)));
-        // A scan in flight began at the old position. Its result would move the cursor and undo the reset.
-        reset.getCursorsList().forEach(cursor -> currentScanIds.remove(ShareGroupState.keyOf(cursor)));
-        currentScanIds.keySet().retainAll(state.cursors.keySet());
+        write(reset.addAllRemovedTopicIds(removed));
         demandUntilMillis.clear();
         logStarts.clear();
         return reply().setWasReset(ShareReply.WasReset.newBuilder().addAllRemovedTopicIds(removed))
                 .build();
+    }
+
+    /**
+     * Resets a topic to its end offsets, and cancels its redrives. Consumers may have finished later messages since the
+     * sender has read those offsets. A cursor therefore never moves back, or they would get those messages again.
+     */
+    public ShareReply purge(ShareCommand.StartOffsets ends, LongPredicate isDeleted) {
+        long topicId = ends.getTopic().getId();
+        int added = ends.getTopic().getPartitions() - cursorsOf(topicId).size();
+        Optional<ApiError> error = checkResettable(ends.getTopic(), Math.max(0, added), isDeleted);
+        if (error.isPresent()) {
+            return rejected(error.get());
+        }
+        ShareCommand.StartOffsets.Builder starts = ends.toBuilder();
+        for (StoredCursor cursor : cursorsOf(topicId)) {
+            if (ends.getOffsetsOrDefault(cursor.getPartition(), Long.MAX_VALUE) < cursor.getPosition()) {
+                starts.putOffsets(cursor.getPartition(), cursor.getPosition());
+            }
+        }
+        StoredShareReset.Builder reset = StoredShareReset.newBuilder();
+        addCursors(starts.build(), reset);
+        StoredCursor redrive = state.cursors.get(new PartitionKey(topicId, ShareEffect.REDRIVE_PARTITION));
+        if (redrive != null) {
+            reset.addCursors(pruned(redrive.toBuilder().setPosition(redrive.getEndOffset())));
+        }
+        write(reset);
+        return ShareMessages.DONE;
+    }
+
+    private Optional<ApiError> checkResettable(
+            ShareCommand.SubscribedTopic topic, int newCursors, LongPredicate isDeleted) {
+        return isDeleted.test(topic.getId())
+                ? Optional.of(new TopicError.UnknownTopic(topic.getName()))
+                : checkNewCursors(topic, newCursors);
+    }
+
+    private void write(StoredShareReset.Builder reset) {
+        state.write(ShareGroupState.newRecord().setReset(reset));
+        // A scan in flight began at the old position. Its result would move the cursor and undo the reset.
+        reset.getCursorsList().forEach(cursor -> currentScanIds.remove(ShareGroupState.keyOf(cursor)));
+        currentScanIds.keySet().retainAll(state.cursors.keySet());
     }
 
     /** Adds the topic's missing cursors too, because {@link #subscribe} expects them to have no gaps. */

@@ -105,6 +105,10 @@ public final class ShareCommands {
                 .setReset(ShareCommand.Reset.newBuilder().addAllStarts(starts).addAllRemovedTopicIds(removed));
     }
 
+    public static ShareCommand.Builder purge(String group, SubscribedTopic topic, Map<Integer, Long> ends) {
+        return command(group).setPurge(startOffsets(topic, ends));
+    }
+
     static ShareCommand.Builder resolveDeadLetters(
             String group, long topicId, long deadLetterTopicId, long endOffset, boolean redrive) {
         return command(group)

@@ -695,6 +695,83 @@ class ShareStateMachineTest {
     }
 
     @Test
+    void pauseSurvivesAFailoverKeepsLeasesAndEndsForWaitingRequestsAtOnce() {
+        produce(0, 3);
+        join(Map.of());
+        assertThat(acquire("a", 1)).containsExactly(0L);
+        send(ShareCommands.alter("g", Map.of("paused", "true")));
+        failOver();
+
+        assertThat(settle("a", Action.RENEW, 0)).isTrue();
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
+        var waiting = await(request("b", 9));
+        assertThat(waiting.get()).isEmpty();
+        assertThat(machine.load().groupsPausedByOperator()).isOne();
+        assertThat(machine.load().pausedGroups()).isZero();
+
+        send(ShareCommands.alter("g", Map.of("paused", "false")));
+        assertThat(waiting.get()).containsExactly(1L, 2L);
+    }
+
+    @Test
+    void pauseStopsProbesAndResumeClosesTheCircuitBreaker() {
+        produce(0, 30);
+        join(Map.of("circuit.breaker.failure.percent", "90"));
+        acquire("a", 30).forEach(offset -> settle("a", Action.RELEASE, offset));
+        send(ShareCommands.alter("g", Map.of("paused", "true")));
+        advance(100_000);
+        assertThat(acquire("a", 30)).isEmpty();
+        assertThat(machine.load().pausedGroups()).isOne();
+
+        send(command("g").setAlter(ShareCommand.Alter.newBuilder().addReset("paused")));
+
+        assertThat(acquire("a", 30)).hasSize(30);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"paused,true,false", "dead.letter.headers,true,false", "lease.ms,0,100"})
+    void valueThatRelease3DoesNotKnowNeedsFeatureLevel6(String name, String newValue, String oldValue) {
+        assertThatThrownBy(() -> ShareSettings.requireFeatureLevel(Map.of(name, newValue), 5))
+                .hasMessageContaining(name + "=" + newValue + " needs feature level 6");
+        ShareSettings.requireFeatureLevel(Map.of(name, oldValue), 5);
+        ShareSettings.requireFeatureLevel(Map.of(name, newValue), 6);
+    }
+
+    @Test
+    void purgeFinishesLeasedDelayedAndRedrivenMessagesAndNeverMovesBack() {
+        produce(0, 5);
+        join(Map.of());
+        acquire("a", 5);
+        settle("a", Action.REJECT, 0);
+        send(ShareCommands.resolveDeadLetters("g", 5, DEAD_LETTER_TOPIC, 1, true));
+        settle("a", Action.RELEASE, 1);
+        settle("a", Action.ACKNOWLEDGE, 4);
+
+        send(ShareCommands.purge("g", ShareCommands.subscribedTopic("t", 5, 1), Map.of(0, 3L)));
+        failOver();
+
+        assertThat(settle("a", Action.REJECT, 2)).isFalse();
+        advance(60_000);
+        produce(0, 1);
+        assertThat(acquire("a", 9)).containsExactly(5L);
+    }
+
+    @Test
+    void groupWithLeasesCanBeDeletedOnlyAfterItsTopics() {
+        produce(0, 1);
+        join(Map.of());
+        acquire("a", 1);
+        failOver();
+        var delete = ShareCommands.delete("g");
+
+        delete.getDeleteBuilder().addDeletedTopicIds(7);
+        assertThat(send(delete)).matches(ShareReply::hasRejected);
+        delete.getDeleteBuilder().addDeletedTopicIds(5);
+        assertThat(send(delete)).matches(ShareReply::hasDone);
+        assertThat(groupNames()).isEmpty();
+    }
+
+    @Test
     void postponementsUseNoRetryAndDoNotRaiseTheBackoff() {
         long delayMillis = 40 * 86_400_000L;
         produce(0, 1);
