@@ -63,7 +63,7 @@ class SchedulerApiTest {
     }
 
     @Test
-    void oldPayloadSurvivesTheTruncationOfItsOffset() {
+    void oldPayloadSurvivesTheTruncationOfItsOffset() throws Exception {
         create("old", Map.of());
         Record record = Record.newBuilder()
                 .setKey(utf8("k"))
