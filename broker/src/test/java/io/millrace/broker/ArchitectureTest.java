@@ -96,7 +96,11 @@ class ArchitectureTest {
             .notDependOnEachOther()
             .ignoreDependency(
                     DescribedPredicate.alwaysTrue(),
-                    resideInAnyPackage("io.millrace.broker.listener.net..", "io.millrace.broker.listener.rpc"));
+                    resideInAnyPackage("io.millrace.broker.listener.net..", "io.millrace.broker.listener.rpc"))
+            // SQS has no port of its own.
+            .ignoreDependency(
+                    resideInAnyPackage("io.millrace.broker.listener.http"),
+                    resideInAnyPackage("io.millrace.broker.listener.sqs"));
 
     @ArchTest
     static final ArchRule LISTENERS_REACH_THE_BROKER_ONLY_THROUGH_THE_API = noClasses()

@@ -228,6 +228,41 @@ public final class TopicSetting {
             "false",
             "Whether a share group may name this topic as its dead.letter.topic.");
 
+    // The attributes of an SQS queue that have no other setting. Only the SQS listener reads them.
+
+    public static final Setting<Integer> SQS_DELAY_SECONDS = defineSince(
+            FeatureRange.QUEUE_OPERATIONS_LEVEL,
+            "sqs.delay.seconds",
+            ints(0, 31_536_000),
+            "The delay of a message that is sent with SQS and names no delay.");
+    public static final Setting<Integer> SQS_RECEIVE_WAIT_SECONDS = defineSince(
+            FeatureRange.QUEUE_OPERATIONS_LEVEL,
+            "sqs.receive.wait.seconds",
+            ints(0, 20),
+            "How long SQS's ReceiveMessage waits if the request names no time.");
+    public static final Setting<Integer> SQS_MAX_MESSAGE_BYTES = defineSince(
+            FeatureRange.QUEUE_OPERATIONS_LEVEL,
+            "sqs.max.message.bytes",
+            ints(1 << 10, 1 << 20),
+            "The maximum size of the body and the attributes of a message that is sent with SQS.");
+    public static final Setting<Boolean> SQS_CONTENT_DEDUPLICATION = defineSince(
+            FeatureRange.QUEUE_OPERATIONS_LEVEL,
+            "sqs.content.deduplication",
+            BOOLEAN,
+            "Whether the hash of its body identifies a FIFO message that is sent with SQS and has no id.");
+    public static final Setting<String> SQS_TAGS = defineSince(
+            FeatureRange.QUEUE_OPERATIONS_LEVEL, "sqs.tags", TEXT, "The tags of the SQS queue, as a JSON object.");
+    public static final Setting<Long> SQS_CREATED_SECONDS = defineSince(
+            FeatureRange.QUEUE_OPERATIONS_LEVEL,
+            "sqs.created.seconds",
+            longs(0, Long.MAX_VALUE),
+            "When SQS's CreateQueue created the topic, in seconds since 1970.");
+    public static final Setting<Long> SQS_MODIFIED_SECONDS = defineSince(
+            FeatureRange.QUEUE_OPERATIONS_LEVEL,
+            "sqs.modified.seconds",
+            longs(0, Long.MAX_VALUE),
+            "When SQS's SetQueueAttributes last changed the queue, in seconds since 1970.");
+
     // Kafka's settings that are stored and described, but have no effect.
 
     public static final Setting<Long> REMOTE_COPY_LAG_MS = noEffect(

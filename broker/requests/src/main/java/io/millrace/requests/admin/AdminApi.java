@@ -555,6 +555,42 @@ public final class AdminApi {
                 : CompletableFuture.completedFuture(knownTopics(request, context));
     }
 
+    /**
+     * Returns a topic, or empty if it does not exist or is internal. Requires {@code DESCRIBE} on the topic.
+     *
+     * @param linearizable whether to wait for current metadata, which can fail with {@code CONTROLLER_UNAVAILABLE}
+     */
+    public CompletionStage<Optional<TopicSummary>> findTopic(
+            String name, boolean linearizable, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.topic(name));
+        CompletionStage<?> current = linearizable
+                ? metadataReader.read(timeout(context).toMillis())
+                : CompletableFuture.completedFuture(name);
+        return current.thenApply(done -> topics.metadata()
+                .topic(name)
+                .filter(topic -> !topic.hasInternalName())
+                .map(topic -> new TopicSummary(name, topic.id(), topic.partitionCount(), topic.settings())));
+    }
+
+    /**
+     * Returns the first names of the topics that the caller may describe, in ascending order and without internal
+     * topics. It waits for current metadata, which can fail with {@code CONTROLLER_UNAVAILABLE}.
+     *
+     * @param after only greater names are returned
+     */
+    public CompletionStage<List<String>> listTopicNames(
+            String prefix, String after, int namesMax, RequestContext context) {
+        return metadataReader
+                .read(timeout(context).toMillis())
+                .thenApply(current -> topics.metadata().topics().keySet().stream()
+                        .filter(name -> name.startsWith(prefix) && name.compareTo(after) > 0)
+                        .filter(name -> !TopicName.isInternal(name))
+                        .filter(access.visibleTopics(context))
+                        .sorted()
+                        .limit(namesMax)
+                        .toList());
+    }
+
     private ListTopicsResponse knownTopics(ListTopicsRequest request, RequestContext context) {
         ListTopicsResponse.Builder response = ListTopicsResponse.newBuilder();
         topics.metadata().topics().values().stream()

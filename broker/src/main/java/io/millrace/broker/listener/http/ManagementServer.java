@@ -22,6 +22,7 @@ import akka.stream.javadsl.Source;
 import akka.util.ByteString;
 import com.google.common.base.Suppliers;
 import com.typesafe.config.Config;
+import io.millrace.broker.listener.sqs.SqsEndpoint;
 import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.common.memory.HeapBudget;
@@ -59,6 +60,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.StreamSupport;
 import org.slf4j.Logger;
@@ -115,8 +117,16 @@ public final class ManagementServer {
         }
     }
 
+    /** The handler of SQS requests; see {@link SqsEndpoint#handle}. */
+    @FunctionalInterface
+    interface SqsRoute {
+        CompletionStage<HttpResponse> handle(
+                HttpRequest request, RequestContext caller, BooleanSupplier isDisconnected);
+    }
+
     private final ActorSystem<?> system;
     private final Function<HttpRequest, CompletionStage<HttpResponse>> routes;
+    private final SqsRoute sqs;
     private final HostFilter hosts;
     private final Authenticator authenticator;
     private final BrowserSessions sessions;
@@ -138,6 +148,7 @@ public final class ManagementServer {
     ManagementServer(
             ActorSystem<?> system,
             Function<HttpRequest, CompletionStage<HttpResponse>> routes,
+            SqsRoute sqs,
             HostFilter hosts,
             Authenticator authenticator,
             BrowserSessions sessions,
@@ -147,6 +158,7 @@ public final class ManagementServer {
             Limits limits) {
         this.system = system;
         this.routes = routes;
+        this.sqs = sqs;
         this.hosts = hosts;
         this.authenticator = authenticator;
         this.sessions = sessions;
@@ -169,18 +181,18 @@ public final class ManagementServer {
             RequestBudget requests) {
         var routes =
                 Suppliers.memoize(() -> AkkaManagement.get(system).getRoutes().handler(system));
-        BrowserSessions sessions = system.settings()
+        ManagementBackend.Components components = system.settings()
                 .setup()
                 .get(ManagementBackend.class)
                 .orElseThrow()
-                .components()
-                .sessions();
+                .components();
         return new ManagementServer(
                 system,
                 request -> routes.get().apply(request),
+                new SqsEndpoint(components.apis(), components.allowsChanges())::handle,
                 new HostFilter(settings),
                 authenticator,
-                sessions,
+                components.sessions(),
                 access,
                 bodies,
                 requests,
@@ -219,7 +231,7 @@ public final class ManagementServer {
                 .mapAsync(1, request -> {
                     markUsed(connection);
                     return handle(request, connection)
-                            .thenApply(response -> forBrowsers(request, RegistryResponses.adapt(request, response)))
+                            .thenApply(response -> adapt(request, response))
                             .thenApply(response -> charged(request, response, connection));
                 });
     }
@@ -304,6 +316,19 @@ public final class ManagementServer {
         }
     }
 
+    /** Gives a response the error format and the headers that its client expects. */
+    private static HttpResponse adapt(HttpRequest request, HttpResponse response) {
+        if (!SqsEndpoint.matches(request)) {
+            return forBrowsers(request, RegistryResponses.adapt(request, response));
+        }
+        return response.getAttribute(ErrorResponses.BODY)
+                .map(error -> SqsEndpoint.refusal(response.status().intValue(), error.message())
+                        .addHeaders(response.getHeader(Connection.class).stream()
+                                .map(HttpHeader.class::cast)
+                                .toList()))
+                .orElse(response);
+    }
+
     /** The console has its own login form, so it gets no challenge, which would open the browser's password dialog. */
     private static HttpResponse forBrowsers(HttpRequest request, HttpResponse response) {
         return (BrowserSessions.isFromConsole(request) ? response.removeHeader("WWW-Authenticate") : response)
@@ -329,12 +354,19 @@ public final class ManagementServer {
                 .thenCompose(response -> response);
     }
 
+    private static boolean isProbe(HttpRequest request) {
+        return PROBES.contains(request.getUri().path()) && !SqsEndpoint.matches(request);
+    }
+
     /** Checks the host first, so that a browser never prompts for a password on behalf of a foreign page. */
     private CompletionStage<Session> authenticate(HttpRequest request) {
-        if (PROBES.contains(request.getUri().path())) {
+        if (isProbe(request)) {
             return CompletableFuture.completedFuture(Session.ANONYMOUS);
         }
-        hosts.check(request);
+        // A browser sends an Origin with every POST. SQS clients may use any name, such as that of a load balancer.
+        if (!SqsEndpoint.matches(request) || request.getHeader("Origin").isPresent()) {
+            hosts.check(request);
+        }
         Optional<Session> loggedIn = sessions.find(request);
         if (loggedIn.isPresent()) {
             return CompletableFuture.completedFuture(loggedIn.get());
@@ -361,7 +393,7 @@ public final class ManagementServer {
                                 request.withEntity(
                                         HttpEntities.create(request.entity().getContentType(), body)),
                                 connection)
-                        : CompletableFuture.completedFuture(unreadableBody(ApiException.unwrap(thrown))))
+                        : CompletableFuture.completedFuture(unreadableBody(request, ApiException.unwrap(thrown))))
                 .thenCompose(response -> response)
                 .exceptionally(thrown -> ErrorResponses.of(ApiException.unwrap(thrown)));
     }
@@ -371,8 +403,8 @@ public final class ManagementServer {
      * closes.
      */
     private CompletionStage<HttpResponse> enqueue(HttpRequest request, KillSwitch connection) {
-        if (PROBES.contains(request.getUri().path())) {
-            return route(request);
+        if (isProbe(request)) {
+            return route(request, connection);
         }
         long bytes = REQUEST_OVERHEAD_BYTES
                 + HEAP_BYTES_PER_BODY_BYTE
@@ -382,7 +414,7 @@ public final class ManagementServer {
                         .sum();
 
         Supplier<CompletionStage<HttpResponse>> task = () -> isOpen(connection)
-                ? route(request)
+                ? route(request, connection)
                 : CompletableFuture.completedFuture(malformed("its connection is closed"));
         Executor executor = ClientDispatchers.requests(system);
         Tenant tenant = callerOf(request).tenant(authenticator);
@@ -401,7 +433,10 @@ public final class ManagementServer {
                 : caller.principal().toString();
     }
 
-    private CompletionStage<HttpResponse> route(HttpRequest request) {
+    private CompletionStage<HttpResponse> route(HttpRequest request, KillSwitch connection) {
+        if (SqsEndpoint.matches(request)) {
+            return sqs.handle(request, callerOf(request), () -> !isOpen(connection));
+        }
         Iterator<String> segments = request.getUri().pathSegments().iterator();
         Operation required = segments.hasNext() ? OTHER_PROVIDERS.get(segments.next()) : null;
         if (required != null) {
@@ -414,30 +449,35 @@ public final class ManagementServer {
         }
     }
 
+    private static int bodyBytesMax(HttpRequest request) {
+        return SqsEndpoint.matches(request) ? SqsEndpoint.BODY_BYTES_MAX : BODY_BYTES_MAX;
+    }
+
     /** Collects the body, and charges its bytes as they arrive. */
     private CompletionStage<ByteString> receiveBody(HttpRequest request) {
+        int bytesMax = bodyBytesMax(request);
         if (request.entity() instanceof HttpEntity.Strict strict
-                && strict.getData().size() <= BODY_BYTES_MAX) {
+                && strict.getData().size() <= bytesMax) {
             return CompletableFuture.completedFuture(strict.getData());
         }
         SharedKillSwitch eviction = KillSwitches.shared("http-body");
         RequestContext caller = callerOf(request);
         Object holder = holderOf(caller.principal(), caller.connection());
-        int lengthMax = (int) Math.min(
-                BODY_BYTES_MAX, request.entity().getContentLengthOption().orElse(BODY_BYTES_MAX));
+        int lengthMax = (int)
+                Math.min(bytesMax, request.entity().getContentLengthOption().orElse(bytesMax));
         BodyBuffer buffer = new BodyBuffer(
                 bodies, holder, lengthMax, limits.bodyTimeout(), eviction::abort, system.executionContext());
         return request.entity()
                 .getDataBytes()
                 .via(eviction.flow())
-                .limitWeighted(BODY_BYTES_MAX, chunk -> (long) chunk.size())
+                .limitWeighted(bytesMax, chunk -> (long) chunk.size())
                 .runFoldAsync(buffer, BodyBuffer::append, system)
                 .thenApply(BodyBuffer::content)
                 .whenComplete((body, thrown) -> buffer.close());
     }
 
     /** Returns the error for a body that could not be read. If the connection broke, no client receives it anyway. */
-    private HttpResponse unreadableBody(Throwable problem) {
+    private HttpResponse unreadableBody(HttpRequest request, Throwable problem) {
         HttpResponse response;
         if (problem instanceof ApiException) {
             response = ErrorResponses.of(problem);
@@ -451,7 +491,7 @@ public final class ManagementServer {
                             + limits.bodyTimeout().toMillis() + " ms");
         } else {
             response = ErrorResponses.of(
-                    413, "BODY_TOO_LARGE", "the request body exceeds the limit of " + BODY_BYTES_MAX + " bytes");
+                    413, "BODY_TOO_LARGE", "the request body exceeds the limit of " + bodyBytesMax(request) + " bytes");
         }
         return response.addHeader(Connection.create("close"));
     }

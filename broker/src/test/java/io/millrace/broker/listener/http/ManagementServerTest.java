@@ -93,6 +93,7 @@ class ManagementServerTest {
         return new ManagementServer(
                 KIT.system(),
                 request -> response,
+                (request, caller, isDisconnected) -> response,
                 new HostFilter(SETTINGS),
                 Authenticator.DISABLED,
                 new BrowserSessions("test", () -> 0),

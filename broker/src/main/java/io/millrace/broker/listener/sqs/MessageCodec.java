@@ -1,0 +1,130 @@
+package io.millrace.broker.listener.sqs;
+
+import com.google.common.base.Strings;
+import com.google.common.primitives.Longs;
+import com.google.protobuf.ByteString;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.v1.Record;
+import java.nio.charset.StandardCharsets;
+import java.util.Base64;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The mapping between messages and records. The body is the value, the message group is the key, and each attribute is
+ * a header with its name. The names of all other headers contain a colon, which the name of an attribute cannot.
+ */
+final class MessageCodec {
+    static final String DEDUPLICATION_ID = "sqs:deduplication-id";
+
+    /** The attribute that marks a body as the Base64 form of a value that is not valid text. */
+    static final String ENCODING_ATTRIBUTE = "millrace.body.encoding";
+
+    private static final String MESSAGE_ID = "sqs:message-id";
+    private static final String TRACE_HEADER = "sqs:trace-header";
+    private static final String SENDER_ID = "sqs:sender-id";
+    private static final String SENT_MILLIS = "sqs:sent-millis";
+
+    /** Followed by the name of an attribute whose data type is not plain {@code String}. */
+    private static final String TYPE_PREFIX = "sqs:type:";
+
+    /** The headers that a share group adds to a dead letter. They are not attributes of the sender. */
+    private static final String DEAD_LETTER_PREFIX = "__dlq.";
+
+    private MessageCodec() {}
+
+    static Record encode(SqsMessage message) {
+        Record.Builder record = Record.newBuilder().setValue(ByteString.copyFromUtf8(message.body()));
+        if (message.groupId() != null) {
+            record.setKey(ByteString.copyFromUtf8(message.groupId()));
+        }
+        message.attributes().forEach((name, attribute) -> {
+            record.addHeadersBuilder().setKey(name).setValue(ByteString.copyFrom(attribute.bytes()));
+            if (!attribute.type().equals(MessageAttribute.STRING)) {
+                addHeader(record, TYPE_PREFIX + name, attribute.type());
+            }
+        });
+        addHeader(record, MESSAGE_ID, message.id());
+        addHeader(record, DEDUPLICATION_ID, message.deduplicationId());
+        addHeader(record, TRACE_HEADER, message.traceHeader());
+        addHeader(record, SENDER_ID, message.senderId());
+        addHeader(record, SENT_MILLIS, message.sentMillis());
+        return record.build();
+    }
+
+    private static void addHeader(Record.Builder record, String name, @Nullable Object value) {
+        if (value != null) {
+            record.addHeadersBuilder().setKey(name).setValue(ByteString.copyFromUtf8(value.toString()));
+        }
+    }
+
+    /**
+     * Converts any record, also one from another protocol. The id, the sender and the time of the result are never
+     * null. Of several headers with one name, the last counts. A header that cannot be an attribute is left out.
+     */
+    static SqsMessage decode(StoredRecord record, long topicId, int partition) {
+        Map<String, byte[]> headers = new HashMap<>();
+        record.headers().forEach(header -> headers.put(header.key(), bytesOf(header.value())));
+        Map<String, MessageAttribute> attributes = new TreeMap<>();
+        headers.forEach((name, value) -> {
+            if (value.length > 0 && MessageAttribute.isValidName(name) && !name.startsWith(DEAD_LETTER_PREFIX)) {
+                attributes.put(name, attribute(text(headers, TYPE_PREFIX + name), value));
+            }
+        });
+
+        byte[] value = bytesOf(record.value());
+        Optional<String> body = MessageText.decode(value);
+        if (body.isEmpty()) {
+            attributes.put(ENCODING_ATTRIBUTE, MessageAttribute.text("base64"));
+        }
+        byte[] key = bytesOf(record.key());
+        return new SqsMessage(
+                text(headers, MESSAGE_ID).orElseGet(() -> idAt(topicId, partition, record.offset())),
+                body.orElseGet(() -> base64(value)),
+                attributes,
+                key.length == 0 ? null : MessageText.decode(key).orElseGet(() -> base64(key)),
+                text(headers, DEDUPLICATION_ID).orElse(null),
+                text(headers, TRACE_HEADER).orElse(null),
+                text(headers, SENDER_ID).orElse(SqsQueue.ACCOUNT),
+                text(headers, SENT_MILLIS).map(Longs::tryParse).orElse(record.timestampMillis()));
+    }
+
+    /** Returns the id of a message whose record has none. */
+    static String idAt(long topicId, int partition, long offset) {
+        return UUID.nameUUIDFromBytes((topicId + "/" + partition + "/" + offset).getBytes(StandardCharsets.UTF_8))
+                .toString();
+    }
+
+    /** Returns the {@code SequenceNumber} of a FIFO message. It has SQS's 20 digits, so it also sorts as text. */
+    static String sequenceNumber(long offset) {
+        return "1" + Strings.padStart(Long.toString(offset), 19, '0');
+    }
+
+    /** A value that does not fit its declared type is delivered as plain binary data. */
+    private static MessageAttribute attribute(Optional<String> declaredType, byte[] value) {
+        String type = declaredType.orElse(MessageAttribute.STRING);
+        MessageAttribute declared = type.startsWith(MessageAttribute.BINARY)
+                ? new MessageAttribute(type, null, value)
+                : new MessageAttribute(type, MessageText.decode(value).orElse(null), null);
+        return declared.problem().isEmpty() ? declared : new MessageAttribute(MessageAttribute.BINARY, null, value);
+    }
+
+    private static Optional<String> text(Map<String, byte[]> headers, String name) {
+        return Optional.ofNullable(headers.get(name))
+                .filter(value -> value.length > 0)
+                .flatMap(MessageText::decode);
+    }
+
+    private static byte[] bytesOf(@Nullable Bytes bytes) {
+        return bytes == null ? new byte[0] : bytes.toByteArray();
+    }
+
+    private static String base64(byte[] bytes) {
+        return Base64.getEncoder().encodeToString(bytes);
+    }
+}

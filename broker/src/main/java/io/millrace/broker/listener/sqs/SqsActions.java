@@ -1,0 +1,27 @@
+package io.millrace.broker.listener.sqs;
+
+import io.millrace.requests.Apis;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/** The table of all supported actions. */
+final class SqsActions {
+    private SqsActions() {}
+
+    /** Returns the actions by name, in alphabetical order. */
+    static SortedMap<String, SqsAction<?>> byName(Apis apis) {
+        QueueResolver queues = new QueueResolver(apis.admin());
+        List<SqsAction<?>> all = new ArrayList<>();
+
+        // Queues
+        all.addAll(new QueueLookupActions(apis.admin(), queues).actions());
+
+        // Messages
+
+        SortedMap<String, SqsAction<?>> byName = new TreeMap<>();
+        all.forEach(action -> byName.put(action.name(), action));
+        return byName;
+    }
+}

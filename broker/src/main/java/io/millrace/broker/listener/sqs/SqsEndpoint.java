@@ -1,0 +1,124 @@
+package io.millrace.broker.listener.sqs;
+
+import akka.http.javadsl.model.AttributeKeys;
+import akka.http.javadsl.model.ContentType;
+import akka.http.javadsl.model.ContentTypes;
+import akka.http.javadsl.model.HttpEntity;
+import akka.http.javadsl.model.HttpHeader;
+import akka.http.javadsl.model.HttpMethods;
+import akka.http.javadsl.model.HttpRequest;
+import akka.http.javadsl.model.HttpResponse;
+import akka.http.javadsl.model.headers.RawHeader;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.google.common.base.Suppliers;
+import io.millrace.requests.Apis;
+import io.millrace.requests.request.RequestContext;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+
+/** The entry point of SQS requests, which the HTTP listener has authenticated and read completely. Thread-safe. */
+public final class SqsEndpoint {
+    /** Some SDKs escape a character of one byte as six. */
+    public static final int BODY_BYTES_MAX = 6 * SqsQueue.MESSAGE_BYTES_MAX + (256 << 10);
+
+    private static final String TARGET_HEADER = "X-Amz-Target";
+    private static final String TARGET_PREFIX = "AmazonSQS.";
+    private static final ContentType JSON = ContentTypes.parse("application/x-amz-json-1.0");
+
+    private record ErrorBody(@JsonProperty("__type") String type, @JsonProperty("message") String message) {}
+
+    private final Apis apis;
+    private final boolean allowsChanges;
+    private final Supplier<Map<String, SqsAction<?>>> actions;
+
+    /** @param allowsChanges false if {@code http.read-only} is on */
+    public SqsEndpoint(Apis apis, boolean allowsChanges) {
+        this.apis = apis;
+        this.allowsChanges = allowsChanges;
+        this.actions = Suppliers.<Map<String, SqsAction<?>>>memoize(() -> SqsActions.byName(apis))::get;
+    }
+
+    /** Returns whether a request is meant for this endpoint. Its path does not matter. */
+    public static boolean matches(HttpRequest request) {
+        return request.method().equals(HttpMethods.POST)
+                && request.getHeader(TARGET_HEADER).isPresent();
+    }
+
+    /**
+     * Runs the action of a request. The stage never fails.
+     *
+     * @param request has a strict entity
+     * @param isDisconnected whether the client's connection has closed
+     */
+    public CompletionStage<HttpResponse> handle(
+            HttpRequest request, RequestContext caller, BooleanSupplier isDisconnected) {
+        SqsCall call = new SqsCall(
+                caller, baseUrl(request), isDisconnected, apis.responseMemory().open(caller));
+        byte[] body = ((HttpEntity.Strict) request.entity()).getData().toArray();
+        return CompletableFuture.completedFuture(request)
+                .thenCompose(received -> actionOf(received).run(body, call))
+                .thenApply(result -> response(200, result))
+                .exceptionally(thrown -> errorResponse(SqsException.of(thrown, apis.errors())))
+                .whenComplete((response, thrown) -> call.memory().close());
+    }
+
+    private SqsAction<?> actionOf(HttpRequest request) {
+        String target = request.getHeader(TARGET_HEADER).map(HttpHeader::value).orElse("");
+        SqsAction<?> action =
+                target.startsWith(TARGET_PREFIX) ? actions.get().get(target.substring(TARGET_PREFIX.length())) : null;
+        if (action == null) {
+            throw SqsError.UNSUPPORTED_OPERATION.exception("Millrace does not support the action '" + target
+                    + "'. It supports these actions of SQS: "
+                    + String.join(", ", actions.get().keySet()) + ".");
+        } else if (action.isChange() && !allowsChanges) {
+            throw SqsError.ACCESS_DENIED.exception(
+                    action.name() + " is not allowed, because millrace.http.read-only is on for this broker.");
+        }
+        return action;
+    }
+
+    /** A proxy that terminates TLS reports the client's scheme. A client that lies changes only its own URLs. */
+    private static String baseUrl(HttpRequest request) {
+        boolean isTls = request.getHeader("X-Forwarded-Proto")
+                .map(scheme -> scheme.value().equalsIgnoreCase("https"))
+                .orElseGet(() -> request.getAttribute(AttributeKeys.sslSession)
+                        .filter(tls -> !tls.getSession().getProtocol().equals("NONE"))
+                        .isPresent());
+        return (isTls ? "https://" : "http://")
+                + request.getHeader("Host").map(HttpHeader::value).orElse("localhost");
+    }
+
+    /** Returns the response for a request that the HTTP listener has refused with this status. */
+    public static HttpResponse refusal(int status, String message) {
+        SqsError error =
+                switch (status) {
+                    case 401 -> SqsError.INVALID_CLIENT_TOKEN_ID;
+                    case 403 -> SqsError.ACCESS_DENIED;
+                    case 429 -> SqsError.REQUEST_THROTTLED;
+                    case 408, 503, 504 -> SqsError.SERVICE_UNAVAILABLE;
+                    default -> status < 500 ? SqsError.INVALID_PARAMETER_VALUE : SqsError.INTERNAL_FAILURE;
+                };
+        return errorResponse(error.exception(message));
+    }
+
+    private static HttpResponse errorResponse(SqsException failure) {
+        SqsError error = failure.error();
+        return response(error.status(), new ErrorBody("com.amazonaws.sqs#" + error.type(), failure.getMessage()))
+                .addHeader(RawHeader.create(
+                        "x-amzn-query-error", error.code() + (error.status() < 500 ? ";Sender" : ";Receiver")));
+    }
+
+    private static HttpResponse response(int status, Object content) {
+        ThreadLocalRandom random = ThreadLocalRandom.current();
+        return HttpResponse.create()
+                .withStatus(status)
+                .withEntity(JSON, SqsJson.write(content))
+                .addHeader(RawHeader.create(
+                        "x-amzn-RequestId", new UUID(random.nextLong(), random.nextLong()).toString()));
+    }
+}

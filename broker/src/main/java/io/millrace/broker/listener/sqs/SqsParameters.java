@@ -1,0 +1,28 @@
+package io.millrace.broker.listener.sqs;
+
+import org.jspecify.annotations.Nullable;
+
+/** The common checks of request parameters. Each throws an {@link SqsException}. */
+final class SqsParameters {
+    private SqsParameters() {}
+
+    /** Returns a parameter that must be neither absent nor empty. */
+    static String required(String name, @Nullable String value) {
+        if (value == null || value.isEmpty()) {
+            throw SqsError.MISSING_PARAMETER.exception("The request must contain the parameter " + name + ".");
+        }
+        return value;
+    }
+
+    /** Returns a parameter that must be within a range, including both ends. */
+    static int inRange(String name, int value, int min, int max) {
+        if (value < min || value > max) {
+            throw invalid(name + " is " + value + ", but must be from " + min + " to " + max + ".");
+        }
+        return value;
+    }
+
+    static SqsException invalid(String message) {
+        return SqsError.INVALID_PARAMETER_VALUE.exception(message);
+    }
+}

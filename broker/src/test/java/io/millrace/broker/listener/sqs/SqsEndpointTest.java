@@ -1,0 +1,59 @@
+package io.millrace.broker.listener.sqs;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import software.amazon.awssdk.services.sqs.model.QueueDoesNotExistException;
+
+/** Tests the routing, the errors and the lookup of queues. */
+@Tag("slow")
+class SqsEndpointTest extends SqsTestBase {
+    @Test
+    void everyTopicExceptAnInternalOneIsAQueue() {
+        String topic = newTopic(1);
+
+        assertThat(sqs.getQueueUrl(request -> request.queueName(topic)).queueUrl())
+                .isEqualTo(urlOf(topic));
+        for (String name : List.of("missing", "__groups", "not a name")) {
+            assertThat(assertFails(
+                            "AWS.SimpleQueueService.NonExistentQueue",
+                            () -> sqs.getQueueUrl(request -> request.queueName(name))))
+                    .isInstanceOf(QueueDoesNotExistException.class);
+        }
+        assertFails("MissingParameter", () -> sqs.getQueueUrl(request -> {}));
+    }
+
+    @Test
+    void queuesAreListedByPrefixInPages() {
+        List.of("list", "list-a", "list-b", "list-c", "lists").forEach(name -> create(name, 1, 1));
+
+        assertThat(sqs
+                        .listQueuesPaginator(
+                                request -> request.queueNamePrefix("list-").maxResults(2))
+                        .stream()
+                        .map(page -> page.queueUrls()))
+                .containsExactly(List.of(urlOf("list-a"), urlOf("list-b")), List.of(urlOf("list-c")));
+        assertThat(sqs.listQueues(request -> request.queueNamePrefix("list")).queueUrls())
+                .hasSize(5);
+        assertThat(sqs.listQueues(request -> request.queueNamePrefix("__")).hasQueueUrls())
+                .isFalse();
+        assertFails("InvalidParameterValue", () -> sqs.listQueues(request -> request.maxResults(0)));
+    }
+
+    @Test
+    void unsupportedActionNamesTheSupportedOnes() {
+        assertThat(assertFails("AWS.SimpleQueueService.UnsupportedOperation", () -> sqs.addPermission(request -> {})))
+                .hasMessageContainingAll("AddPermission", "GetQueueUrl");
+    }
+
+    @Test
+    void malformedJsonIsTheSendersFault() throws Exception {
+        for (String json : List.of("", "null", "[]", "{", "{'QueueName':{}}", "{} {}")) {
+            var response = post("GetQueueUrl", json);
+            assertThat(response.statusCode()).as(json).isEqualTo(400);
+            assertThat(response.headers().firstValue("x-amzn-query-error")).contains("InvalidParameterValue;Sender");
+        }
+    }
+}
