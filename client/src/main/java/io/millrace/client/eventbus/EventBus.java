@@ -137,8 +137,19 @@ public final class EventBus implements AutoCloseable {
      * @throws MillraceException with the errors of {@link Producer#sendSync}
      */
     public RecordMetadata publish(Object event) {
+        return publish(event, Map.of());
+    }
+
+    /**
+     * Publishes an event with headers; see {@link #publish(Object)}.
+     *
+     * @param event the event
+     * @param headers as for {@link #publishAsync(Object, Map)}
+     * @return the event's partition and offset
+     */
+    public RecordMetadata publish(Object event, Map<String, String> headers) {
         try {
-            RecordMetadata metadata = producer.sendSync(encode(event));
+            RecordMetadata metadata = producer.sendSync(encode(event, headers));
             countWrite(true);
             return metadata;
         } catch (MillraceException e) {
@@ -158,7 +169,22 @@ public final class EventBus implements AutoCloseable {
      * @throws io.millrace.client.serialization.SerializationException if the event cannot be written as JSON
      */
     public CompletableFuture<RecordMetadata> publishAsync(Object event) {
-        CompletableFuture<RecordMetadata> result = producer.send(encode(event));
+        return publishAsync(event, Map.of());
+    }
+
+    /**
+     * Publishes an event with headers; see {@link #publishAsync(Object)}. Subscribers get them from
+     * {@link Envelope#headers}, and the filters and priorities of a share group can use them.
+     *
+     * @param event the event
+     * @param headers the record's further headers, whose values are written as UTF-8. The header {@code ce_id} replaces
+     *     the generated id
+     * @return a future of the event's partition and offset
+     * @throws IllegalArgumentException if a header is another one that the bus sets, such as {@code ce_type}, or if
+     *     {@code ce_id} does not have 1 to 4096 bytes
+     */
+    public CompletableFuture<RecordMetadata> publishAsync(Object event, Map<String, String> headers) {
+        CompletableFuture<RecordMetadata> result = producer.send(encode(event, headers));
         var unused = result.whenComplete((metadata, failure) -> countWrite(failure == null));
         return result;
     }
@@ -171,7 +197,23 @@ public final class EventBus implements AutoCloseable {
      * @return one result per event, in the same order; the future never completes exceptionally
      */
     public CompletableFuture<List<SendResult>> publishBatch(List<?> events) {
-        return producer.sendBatch(events.stream().map(this::encode).toList()).thenApply(results -> {
+        return publishBatch(events, event -> Map.of());
+    }
+
+    /**
+     * Publishes events with headers; see {@link #publishBatch(List)}.
+     *
+     * @param <T> a supertype of the events
+     * @param events the events
+     * @param headers returns the headers of an event, as for {@link #publishAsync(Object, Map)}
+     * @return one result per event, in the same order; the future never completes exceptionally
+     */
+    public <T> CompletableFuture<List<SendResult>> publishBatch(
+            List<T> events, Function<? super T, Map<String, String>> headers) {
+        List<ProducerRecord> records = events.stream()
+                .map(event -> encode(event, headers.apply(event)))
+                .toList();
+        return producer.sendBatch(records).thenApply(results -> {
             results.forEach(result -> countWrite(result instanceof SendResult.Written));
             return results;
         });
@@ -188,7 +230,19 @@ public final class EventBus implements AutoCloseable {
      * @throws MillraceException CLOSED, or an error of the {@link Scheduler}
      */
     public ScheduleReceipt publishAfter(Object event, Duration delay) {
-        return schedule(event, record -> client.scheduler().schedule(record, delay));
+        return publishAfter(event, delay, Map.of());
+    }
+
+    /**
+     * Publishes an event with headers after a delay; see {@link #publishAfter(Object, Duration)}.
+     *
+     * @param event the event
+     * @param delay from zero to 366 days
+     * @param headers as for {@link #publishAsync(Object, Map)}
+     * @return the receipt, whose id can be passed to {@link Scheduler#cancel}
+     */
+    public ScheduleReceipt publishAfter(Object event, Duration delay, Map<String, String> headers) {
+        return schedule(event, headers, record -> client.scheduler().schedule(record, delay));
     }
 
     /**
@@ -200,15 +254,30 @@ public final class EventBus implements AutoCloseable {
      * @throws MillraceException CLOSED, or an error of the {@link Scheduler}
      */
     public ScheduleReceipt publishAt(Object event, Instant time) {
-        return schedule(event, record -> client.scheduler().schedule(record, time));
+        return publishAt(event, time, Map.of());
     }
 
-    private ScheduleReceipt schedule(Object event, Function<ProducerRecord, CompletableFuture<ScheduleReceipt>> send) {
+    /**
+     * Publishes an event with headers at a time; see {@link #publishAfter(Object, Duration)}.
+     *
+     * @param event the event
+     * @param time at most 366 days ahead; a time in the past means at once
+     * @param headers as for {@link #publishAsync(Object, Map)}
+     * @return the receipt, whose id can be passed to {@link Scheduler#cancel}
+     */
+    public ScheduleReceipt publishAt(Object event, Instant time, Map<String, String> headers) {
+        return schedule(event, headers, record -> client.scheduler().schedule(record, time));
+    }
+
+    private ScheduleReceipt schedule(
+            Object event,
+            Map<String, String> headers,
+            Function<ProducerRecord, CompletableFuture<ScheduleReceipt>> send) {
         try {
             if (publishingClosed) {
                 throw closedError();
             }
-            ScheduleReceipt receipt = Futures.await(send.apply(encode(event)));
+            ScheduleReceipt receipt = Futures.await(send.apply(encode(event, headers)));
             countWrite(true);
             return receipt;
         } catch (MillraceException e) {
@@ -237,7 +306,7 @@ public final class EventBus implements AutoCloseable {
     }
 
     /**
-     * Adds a handler that also receives each event's id and other attributes; see {@link #subscribe}.
+     * Adds a handler that also receives each event's id, headers and other attributes; see {@link #subscribe}.
      *
      * @param <T> the event type
      * @param topic an existing topic
@@ -371,14 +440,14 @@ public final class EventBus implements AutoCloseable {
         (written ? published : publishFailed).increment();
     }
 
-    private ProducerRecord encode(Object event) {
+    private ProducerRecord encode(Object event, Map<String, String> headers) {
         Route route = routeOf(event.getClass());
         EventName name = typesOf(route.topic()).nameOf(event.getClass());
         String aggregateId = route.aggregateId().apply(event);
         if (aggregateId.isEmpty()) {
             throw new IllegalArgumentException("Cannot publish " + name + ": its aggregate id is null or empty");
         }
-        return codec.encode(route.topic(), name, aggregateId, event);
+        return codec.encode(route.topic(), name, aggregateId, event, headers);
     }
 
     private Route routeOf(Class<?> type) {

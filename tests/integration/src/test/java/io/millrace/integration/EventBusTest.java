@@ -315,6 +315,29 @@ class EventBusTest {
     }
 
     @Test
+    void everyWayToPublishCarriesHeadersButCannotReplaceTheAttributes() throws Exception {
+        BlockingQueue<Envelope<Paid>> envelopes = new LinkedBlockingQueue<>();
+        Map<String, String> headers = Map.of("tenant", "bäckerei", "ce_id", "payment-1");
+        try (EventBus bus = builder().build()) {
+            bus.subscribeEnvelopes(name, Paid.class, envelopes::add).join();
+            bus.publish(PAID, headers);
+            bus.publishAsync(PAID, headers).join();
+            bus.publishBatch(List.of(PAID), paid -> headers).join();
+            bus.publishAfter(PAID, Duration.ZERO, headers);
+            bus.publishAt(PAID, Instant.EPOCH, headers);
+
+            for (int i = 0; i < 5; i++) {
+                Envelope<Paid> envelope = envelopes.take();
+                assertThat(envelope.id()).isEqualTo("payment-1");
+                assertThat(envelope.headers()).isEqualTo(Map.of("tenant", "bäckerei"));
+            }
+            assertThatThrownBy(() -> bus.publish(PAID, Map.of("ce_type", "Other")))
+                    .hasMessageContaining("ce_type, because the bus sets it");
+            assertThatThrownBy(() -> bus.publish(PAID, Map.of("ce_id", ""))).hasMessageContaining("ce_id has 0 bytes");
+        }
+    }
+
+    @Test
     void readerNeedsAGroupThatIsAlreadyKeyOrdered() {
         Principal user = Principal.user(name);
         client.security().createUser(name, "a-test-password");
