@@ -198,6 +198,40 @@ class QueueApiTest extends SingleBrokerTestBase {
     }
 
     @Test
+    void brokerRenewsLeasesWhileTheStreamLivesAndOnTheNextOneAfterARenewal() throws Exception {
+        queues.alterShareGroup(AlterShareGroupRequest.newBuilder()
+                .setGroup(topic)
+                .putSettings("lease.ms", "4500")
+                .build());
+        produce("a", "b");
+        var subscription = QueueSubscription.newBuilder()
+                .setGroup(topic)
+                .addTopics(topic)
+                .setMemberId("m")
+                .setAutoRenewMillis(600_000);
+        Worker first = new Worker(subscription);
+        first.receive(2);
+        awaitRenewal(1);
+        first.cancel();
+
+        Worker second = new Worker(subscription);
+        assertThat(second.settle(Action.RENEW, 0L)).isEmpty();
+        awaitRenewal(0);
+
+        assertThat(second.receive(1)).containsExactly("1:b#2");
+        assertThat(second.settle(Action.ACKNOWLEDGE, 0L)).isEmpty();
+        assertThat(second.results).as("the broker's renewals have no results").isEmpty();
+    }
+
+    private void awaitRenewal(long offset) {
+        long deadlineMillis = trace(offset).getShareGroups(0).getDeadlineMillis();
+        Await.until(
+                "the lease is renewed",
+                () -> trace(offset).getShareGroups(0),
+                it -> it.getState() == State.LEASED && it.getDeadlineMillis() > deadlineMillis);
+    }
+
+    @Test
     void leasesSurviveABrokenStream() throws Exception {
         produce("a");
         Worker broken = new Worker(topic, "m");
@@ -567,13 +601,16 @@ class QueueApiTest extends SingleBrokerTestBase {
         }
 
         Worker(String group, String memberId, String subscribed) {
+            this(QueueSubscription.newBuilder()
+                    .setGroup(group)
+                    .addTopics(subscribed)
+                    .setMemberId(memberId));
+        }
+
+        Worker(QueueSubscription.Builder subscription) {
             requests = QueueServiceGrpc.newStub(broker.channel()).receive(this);
-            requests.onNext(ReceiveRequest.newBuilder()
-                    .setSubscribe(QueueSubscription.newBuilder()
-                            .setGroup(group)
-                            .addTopics(subscribed)
-                            .setMemberId(memberId))
-                    .build());
+            requests.onNext(
+                    ReceiveRequest.newBuilder().setSubscribe(subscription).build());
             workers.add(this);
         }
 

@@ -24,8 +24,8 @@ public final class ReceiveApi {
      *
      * <p>The stream retries temporary errors, and ends with one only if its heartbeats have failed for 15 seconds or if
      * it cannot leave the group. It also ends with the other errors of {@link ShareApi#heartbeat}, with
-     * {@code UNKNOWN_TOPIC}, with {@code OVERLOADED} if there are too many streams, with {@code BROKER_NOT_READY} at
-     * shutdown, or with the failure of the requests.
+     * {@code UNKNOWN_TOPIC}, with {@code OVERLOADED} if there is no memory for the stream or for the leases that it
+     * renews, with {@code BROKER_NOT_READY} at shutdown, or with the failure of the requests.
      *
      * @param memory the account for the records, which the listener closes when it holds no more responses
      * @param backlog accounts for waiting settlements and their unsent results

@@ -34,17 +34,19 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The stream stage of one {@code Receive} call. It has at most one heartbeat and one batch of settlements in flight,
- * and the acquisitions of its {@link AcquisitionWindow}. It acquires messages only while the client has credits and
- * reads its responses. It outlives a broken stream until it has returned the messages that it could not send.
+ * The stream stage of one {@code Receive} call. It has at most one heartbeat, one batch of settlements and one batch of
+ * {@link LeaseRenewals} in flight, and the acquisitions of its {@link AcquisitionWindow}. It acquires messages only
+ * while the client has credits and reads its responses. It outlives a broken stream until it has returned the messages
+ * that it could not send.
  */
 final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveResponse>> {
-    /** The resolution of heartbeats and retry delays. */
+    /** The resolution of heartbeats, renewals and retry delays. */
     private static final Duration TICK = Duration.ofMillis(250);
 
     private static final int HEARTBEAT_TICKS = 12;
@@ -63,13 +65,16 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
     private final ResponseBacklog backlog;
     private final OpenStreams streams;
 
+    /** The group's {@code lease.ms} in the latest reply of its coordinator. */
+    private final AtomicInteger groupLeaseMillis = new AtomicInteger();
+
     ReceiveStage(
             ShareApi shares,
             RequestContext caller,
             ResponseMemoryPool.Account memory,
             ResponseBacklog backlog,
             OpenStreams streams) {
-        this.shares = shares;
+        this.shares = shares.reportingLeaseMillis(groupLeaseMillis::set);
         this.caller = caller.withTimeoutMillis(REQUEST_TIMEOUT_MILLIS); // not the deadline of the whole stream
         this.memory = memory;
         this.backlog = backlog;
@@ -123,6 +128,12 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
         /** Null until the client has subscribed. */
         private @Nullable ShareSubscriber subscriber;
 
+        /** The part of the allowance that does not change after the subscription. */
+        private long subscriptionBytes;
+
+        /** Replaced when the client subscribes. */
+        private LeaseRenewals renewals = new LeaseRenewals(0);
+
         private Phase phase = Phase.JOINING;
 
         private boolean heartbeatInFlight;
@@ -168,9 +179,11 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
                     throw invalidSubscription("must be set in the first request, and only there");
                 } else if (request.hasSubscribe()) {
                     QueueSubscription given = request.getSubscribe();
-                    allowance.resize(OpenStreams.STREAM_BYTES
+                    subscriptionBytes = OpenStreams.STREAM_BYTES
                             + given.getSerializedSize()
-                            + StateAllowance.heapBytesOf(given.getTopicsList()));
+                            + StateAllowance.heapBytesOf(given.getTopicsList());
+                    allowance.resize(subscriptionBytes);
+                    renewals = new LeaseRenewals(Integer.toUnsignedLong(given.getAutoRenewMillis()));
                     String id =
                             given.getMemberId().isEmpty() ? UUID.randomUUID().toString() : given.getMemberId();
                     subscriber = new ShareSubscriber(
@@ -183,6 +196,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
                 }
                 window.onRequest(request);
                 settlements.add(request);
+                renewals.onSettling(request.getSettlementsList(), nowMillis());
             } catch (ApiException e) {
                 abort(e);
             }
@@ -225,6 +239,8 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
             if (subscriber == null && ticks >= TIMEOUT_TICKS) {
                 abort(invalidSubscription(
                         "did not arrive within " + TICK.toMillis() * TIMEOUT_TICKS + " ms; send it first"));
+            } else if (subscriber != null && !isClosed(in)) {
+                renewLeases(subscriber);
             }
             advance();
         }
@@ -292,6 +308,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
                 for (Delivery delivery : slot.deliveries()) {
                     LeasedMessages messages = ShareConversions.toProto(delivery);
                     response.addMessages(messages);
+                    renewals.onSent(delivery, nowMillis());
                     messages.getRecordsList().forEach(record -> window.onSent(record.getSerializedSize()));
                 }
                 sentMemory = slot.memory;
@@ -366,7 +383,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
             if (limits.isEmpty()) {
                 send(
                         () -> shares.settle(member.group(), member.memberId(), batch, /* kafka= */ false, caller),
-                        settlements::complete,
+                        errors -> onSettled(batch, errors),
                         this::abort);
                 return;
             }
@@ -375,8 +392,36 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
             CompletionStage<ShareApi.Exchange> exchange = CompletableFuture.completedFuture(shares)
                     .thenApply(api ->
                             api.settleAndAcquire(member, batch, /* kafka= */ false, slot.limits, caller, slot.memory));
-            send(() -> exchange.thenCompose(ShareApi.Exchange::settled), settlements::complete, this::abort);
+            send(
+                    () -> exchange.thenCompose(ShareApi.Exchange::settled),
+                    errors -> onSettled(batch, errors),
+                    this::abort);
             acquire(slot, () -> exchange.thenCompose(ShareApi.Exchange::acquired));
+        }
+
+        private void onSettled(List<Settlement> batch, List<SettlementError> errors) {
+            settlements.complete(errors);
+            renewals.onSettled(batch, errors, groupLeaseMillis.get(), nowMillis());
+        }
+
+        /**
+         * Charges the memory of the renewals, and sends those that are due. They do not wait behind the client's
+         * settlements, and their order does not matter, because a renewal cannot bring back a lease that has ended.
+         */
+        private void renewLeases(ShareSubscriber member) {
+            try {
+                allowance.resize(subscriptionBytes + renewals.heapBytes());
+            } catch (ApiException full) {
+                abort(full);
+                return;
+            }
+            List<Settlement> batch = renewals.nextBatch(nowMillis());
+            if (!batch.isEmpty()) {
+                send(
+                        () -> shares.settle(member.group(), member.memberId(), batch, /* kafka= */ false, caller),
+                        errors -> renewals.complete(errors, ReceiveStage::isTransient),
+                        this::abort);
+            }
         }
 
         private void acquire(AcquisitionWindow.Slot slot, Supplier<CompletionStage<List<Delivery>>> request) {
