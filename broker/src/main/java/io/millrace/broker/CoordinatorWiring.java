@@ -31,6 +31,8 @@ import io.millrace.coordinator.schema.SchemaCoordinatorClient;
 import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.share.DeadLetterTopics;
 import io.millrace.coordinator.share.ShareCoordinator;
+import io.millrace.coordinator.share.ShareCoordinatorClient;
+import io.millrace.coordinator.share.ShareRetention;
 import io.millrace.coordinator.share.protocol.ShareLimits;
 import io.millrace.coordinator.transaction.MarkerWriter;
 import io.millrace.coordinator.transaction.OrphanedTransactionResolver;
@@ -139,6 +141,7 @@ final class CoordinatorWiring {
         this.manager = context.spawn(
                 CoordinatorManager.create(node.leaderDirectory, types, runtimeSettings()), "coordinators");
         startOrphanCheck(context);
+        startShareRetention(context);
         repeat(context, "schema-refresh", SchemaResolver.REFRESH_INTERVAL, schemaResolver::refresh);
 
         CapacityRegistry registry = resources.metrics.capacities();
@@ -299,6 +302,18 @@ final class CoordinatorWiring {
                 node.clocks::latestMillis,
                 resources.metrics.transactions().orphanCounter());
         repeat(context, "orphaned-transactions", settings.transactions().orphanCheckInterval(), resolver::check);
+    }
+
+    private void startShareRetention(ActorContext<?> context) {
+        var gateway = node.gateway.as(Owner.NONE).withoutMetrics();
+        ShareRetention retention = new ShareRetention(
+                node.ledPartitions,
+                node.metadata::current,
+                node.metadataReader::read,
+                new ShareCoordinatorClient(node.metadata::current, gateway, node.controllerClient),
+                gateway);
+        resources.metrics.shares().registerRetention(retention::blockedPartitions);
+        repeat(context, "share-retention", ShareRetention.interval(settings.cleanupInterval()), retention::check);
     }
 
     private static void repeat(ActorContext<?> context, String name, Duration interval, Runnable task) {

@@ -486,6 +486,22 @@ class AuthorizationTest {
     }
 
     @Test
+    void retentionByAShareGroupNeedsTheRightToDescribeIt() throws Exception {
+        topic = "retained";
+        String create = fill("{'name':'$T','partitions':1,'settings':{'retention.share.groups':'first'}}");
+        String both = fill("{'name':'$T','settings':{'retention.share.groups':'first, second'}}");
+        Acl own = allow(ALL, Resource.topic(topic));
+
+        grant(own);
+        assertThat(alice.send("CreateTopic", create)).contains(DENIED, "first");
+        grant(own, allow(DESCRIBE, Resource.group("first")));
+        assertThat(reason(alice.send("CreateTopic", create))).isEmpty();
+        assertThat(alice.send("AlterTopic", both)).contains(DENIED, "second");
+        grant(own, allow(DESCRIBE, Resource.group("second")));
+        assertThat(reason(alice.send("AlterTopic", both))).isEmpty();
+    }
+
+    @Test
     void referencesIdsAndRegistrySettingsNeedFurtherRights() throws Exception {
         String referring = fill("{'subject':'$G','schema':{'type':'PROTOBUF','text':'message N {}',"
                 + "'references':[{'name':'m.proto','subject':'base','version':1}]}}");

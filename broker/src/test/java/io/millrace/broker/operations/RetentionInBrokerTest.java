@@ -5,9 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import com.google.protobuf.ByteString;
 import io.grpc.StatusRuntimeException;
+import io.grpc.stub.StreamObserver;
 import io.millrace.broker.TestBroker;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
+import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.ListOffsetsRequest;
@@ -15,11 +17,21 @@ import io.millrace.protocol.v1.ListOffsetsResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.MessageServiceGrpc.MessageServiceBlockingStub;
 import io.millrace.protocol.v1.ProduceRequest;
+import io.millrace.protocol.v1.QueueServiceGrpc;
+import io.millrace.protocol.v1.QueueSubscription;
+import io.millrace.protocol.v1.ReceiveRequest;
+import io.millrace.protocol.v1.ReceiveResponse;
 import io.millrace.protocol.v1.Record;
 import io.millrace.protocol.v1.Records;
+import io.millrace.protocol.v1.Settlement;
 import io.millrace.testing.Await;
+import java.io.File;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -64,6 +76,108 @@ class RetentionInBrokerTest {
                             .build()))
                     .withMessageContaining(RECORDS - 2 + " to " + RECORDS);
         }
+    }
+
+    @Test
+    void finishedMessagesFreeTheirDiskSpaceAndUnfinishedOnesStay(@TempDir Path directory) throws Exception {
+        try (TestBroker broker = TestBroker.start(
+                directory,
+                Map.of(
+                        "millrace.cleanup-interval",
+                        "1 s",
+                        "millrace.retention-time",
+                        "1 s",
+                        "millrace.passivation.idle-time",
+                        "2 s"))) {
+            AdminServiceGrpc.AdminServiceBlockingStub admin = AdminServiceGrpc.newBlockingStub(broker.channel());
+            MessageServiceBlockingStub messages = MessageServiceGrpc.newBlockingStub(broker.channel());
+            create(admin, "jobs", Map.of("retention.share.groups", "workers"));
+            create(admin, "audited", Map.of("retention.share.groups", "workers,absent"));
+            int count = 2 * RECORDS;
+            for (int i = 0; i < count; i++) {
+                messages.produce(record("jobs"));
+            }
+            messages.produce(record("audited"));
+            assertThat(bytesOnDisk(directory, "jobs")).isGreaterThan((long) count * RECORD_BYTES);
+            AtomicInteger received = new AtomicInteger();
+            StreamObserver<ReceiveRequest> worker = subscribe(broker, received, "jobs", "audited");
+            Await.until("all messages are leased", () -> received.get() > count);
+
+            long unfinished = count - 5;
+            acknowledge(worker, "audited", LongStream.of(0));
+            acknowledge(worker, "jobs", LongStream.range(0, count).filter(offset -> offset != unfinished));
+
+            awaitEarliest(messages, "jobs", unfinished);
+            Await.until("the mostly deleted segment is sealed", () -> segments(directory, "jobs") == 2);
+            assertThat(offsets(messages, "jobs").getEarliest()).isEqualTo(unfinished);
+
+            acknowledge(worker, "jobs", LongStream.of(unfinished));
+
+            awaitEarliest(messages, "jobs", count);
+            Await.untilAsserted(() -> assertThat(bytesOnDisk(directory, "jobs")).isLessThan(RECORD_BYTES));
+            Await.untilAsserted(() -> assertThat(broker.http("/metrics").body())
+                    .as("the checks keep neither topic awake")
+                    .containsPattern("millrace_replicas_passive\\S* 2"));
+            assertThat(offsets(messages, "audited").getEarliest()).isZero();
+            assertThat(broker.http("/metrics").body()).containsPattern("retention_blocked_partitions\\S* 1");
+
+            var unused = admin.alterTopic(AlterTopicRequest.newBuilder()
+                    .setName("audited")
+                    .putSettings("retention.share.groups", "workers")
+                    .build());
+            awaitEarliest(messages, "audited", 1);
+            worker.onCompleted();
+        }
+    }
+
+    private static StreamObserver<ReceiveRequest> subscribe(
+            TestBroker broker, AtomicInteger received, String... topics) {
+        StreamObserver<ReceiveRequest> requests = QueueServiceGrpc.newStub(broker.channel())
+                .receive(new StreamObserver<>() {
+                    @Override
+                    public void onNext(ReceiveResponse response) {
+                        response.getMessagesList().forEach(leased -> received.addAndGet(leased.getRecordsCount()));
+                    }
+
+                    @Override
+                    public void onError(Throwable thrown) {}
+
+                    @Override
+                    public void onCompleted() {}
+                });
+        requests.onNext(ReceiveRequest.newBuilder()
+                .setSubscribe(QueueSubscription.newBuilder().setGroup("workers").addAllTopics(List.of(topics)))
+                .build());
+        requests.onNext(ReceiveRequest.newBuilder().setCredits(100).build());
+        return requests;
+    }
+
+    private static void acknowledge(StreamObserver<ReceiveRequest> worker, String topic, LongStream offsets) {
+        worker.onNext(ReceiveRequest.newBuilder()
+                .addSettlements(Settlement.newBuilder()
+                        .setTopic(topic)
+                        .setAction(Settlement.Action.ACKNOWLEDGE)
+                        .addAllOffsets(offsets.boxed().toList()))
+                .build());
+    }
+
+    private static long segments(Path directory, String topic) {
+        return filesOf(directory, topic)
+                .filter(file -> file.getName().endsWith(".log"))
+                .count();
+    }
+
+    private static long bytesOnDisk(Path directory, String topic) {
+        return filesOf(directory, topic).mapToLong(File::length).sum();
+    }
+
+    /** Unlike {@code Files.walk}, it does not fail if the broker deletes a file meanwhile. */
+    private static Stream<File> filesOf(Path directory, String topic) {
+        File[] children = directory.toFile().listFiles();
+        return children == null
+                ? Stream.of(directory.toFile())
+                        .filter(file -> file.getParentFile().getName().contains(topic))
+                : Stream.of(children).flatMap(child -> filesOf(child.toPath(), topic));
     }
 
     private static void create(

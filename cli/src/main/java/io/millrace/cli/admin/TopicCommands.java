@@ -72,6 +72,9 @@ public final class TopicCommands implements Runnable {
             cleanup.policy                   delete    delete, compact, or compact,delete
             retention.ms                     broker's  Age limit of records; -1 is none
             retention.bytes                  broker's  Size limit per replica; -1 is none
+            retention.share.groups           none      Delete what all these share groups
+                                                       have finished. The broker's two
+                                                       limits above then do not apply
             segment.bytes                    broker's  Size limit of a segment
             segment.ms                       7 days    Age limit of the active segment
             delete.retention.ms              1 day     How long tombstones are kept

@@ -31,7 +31,7 @@ public record ListEdits(Map<String, String> append, Map<String, String> subtract
                 throw new IllegalArgumentException("cannot edit the elements of " + name + ", which is not a list");
             }
             Set<String> elements = TextType.elements(
-                    current.getOrDefault(name, setting.defaultText().orElseThrow()));
+                    current.getOrDefault(name, setting.defaultText().orElse("")));
             elements.addAll(TextType.elements(append.getOrDefault(name, "")));
             elements.removeAll(TextType.elements(subtract.getOrDefault(name, "")));
             all.put(name, String.join(",", elements));

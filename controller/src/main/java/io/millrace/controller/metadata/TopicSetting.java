@@ -44,6 +44,12 @@ public final class TopicSetting {
             define("retention.ms", "log.retention.ms", LIMIT, null, "How long records are kept, by their timestamps.");
     public static final Setting<Long> RETENTION_BYTES = define(
             "retention.bytes", "log.retention.bytes", LIMIT, null, "How many bytes each replica of a partition keeps.");
+    public static final Setting<List<String>> RETENTION_SHARE_GROUPS = defineSince(
+            FeatureRange.QUEUE_OPERATIONS_LEVEL,
+            "retention.share.groups",
+            listOf("share groups", "\\P{Cc}{1,249}"),
+            "A record is deleted once all of these share groups have finished it. The broker's default retention"
+                    + " limits then do not apply.");
     public static final Setting<Integer> SEGMENT_BYTES = define(
             "segment.bytes",
             "log.segment.bytes",

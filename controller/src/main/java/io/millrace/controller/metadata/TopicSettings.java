@@ -26,6 +26,7 @@ import static io.millrace.controller.metadata.TopicSetting.REMOTE_RESTORE_SOURCE
 import static io.millrace.controller.metadata.TopicSetting.REMOTE_STORAGE_ENABLE;
 import static io.millrace.controller.metadata.TopicSetting.RETENTION_BYTES;
 import static io.millrace.controller.metadata.TopicSetting.RETENTION_MS;
+import static io.millrace.controller.metadata.TopicSetting.RETENTION_SHARE_GROUPS;
 import static io.millrace.controller.metadata.TopicSetting.SEGMENT_BYTES;
 import static io.millrace.controller.setting.TextType.OFF;
 import static io.millrace.controller.setting.TextType.UNLIMITED;
@@ -47,6 +48,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -85,6 +87,7 @@ public final class TopicSettings {
     public static final long FLUSH_INTERVAL_MAX = 3_600_000;
     static final long DEFAULT_DEDUPLICATION_MILLIS = 120_000;
     private static final int DEFAULT_DEDUPLICATION_RECORDS = 100_000;
+    private static final int RETENTION_GROUPS_MAX = 100;
     private static final long SEGMENT_BYTES_MAX = 1L << 30;
     private static final String INTERVAL = "interval";
 
@@ -93,7 +96,7 @@ public final class TopicSettings {
     /** The overrides as they were written. */
     private final Map<String, String> written;
 
-    /** The parsed overrides, and the timestamp limits that follow from message.timestamp.difference.max.ms. */
+    /** The parsed overrides, and the limits that follow from other settings. */
     private final SettingValues values;
 
     private final boolean validatesSchemas;
@@ -104,6 +107,11 @@ public final class TopicSettings {
         if (difference != null) {
             all.putIfAbsent(MESSAGE_TIMESTAMP_AFTER_MAX_MS.name(), difference);
             all.putIfAbsent(MESSAGE_TIMESTAMP_BEFORE_MAX_MS.name(), difference);
+        }
+        if (!retentionGroups(overrides).isEmpty()) {
+            // The broker's default limits would delete unfinished messages.
+            all.putIfAbsent(RETENTION_MS.name(), UNLIMITED);
+            all.putIfAbsent(RETENTION_BYTES.name(), UNLIMITED);
         }
         this.values = TopicSetting.CATALOG.parse(all);
         this.written = Map.copyOf(overrides);
@@ -123,6 +131,7 @@ public final class TopicSettings {
         TopicSettings settings = new TopicSettings(overrides);
         settings.checkFlush();
         settings.checkCombinations();
+        settings.checkRetentionGroups();
         return settings;
     }
 
@@ -208,6 +217,19 @@ public final class TopicSettings {
         }
     }
 
+    private void checkRetentionGroups() {
+        int groups = retentionGroups(written).size();
+        if (groups > RETENTION_GROUPS_MAX) {
+            throw new IllegalArgumentException("retention.share.groups names " + groups + " groups; the limit is "
+                    + RETENTION_GROUPS_MAX + ". Use retention.ms for a topic with more groups");
+        }
+        if (groups > 0 && (isCompacted() || !hasRetention())) {
+            throw new IllegalArgumentException("retention.share.groups deletes finished records and keeps all others,"
+                    + " which conflicts with cleanup.policy '" + values.text(CLEANUP_POLICY)
+                    + "'. Set cleanup.policy to delete");
+        }
+    }
+
     /** Returns why this many replicas cannot satisfy min.insync.replicas, or empty if they can. */
     public Optional<String> validateReplicationFactor(int replicationFactor) {
         return minInSyncReplicas() > replicationFactor
@@ -236,6 +258,12 @@ public final class TopicSettings {
     /** Returns how many bytes each replica keeps: {@link #NO_LIMIT} for no limit, or empty for the broker's setting. */
     public OptionalLong retentionBytes() {
         return override(RETENTION_BYTES);
+    }
+
+    /** Returns the groups in a topic's retention.share.groups, which may be none. It parses no other setting. */
+    public static Set<String> retentionGroups(Map<String, String> overrides) {
+        String text = overrides.get(RETENTION_SHARE_GROUPS.name());
+        return text == null ? Set.of() : TextType.elements(text);
     }
 
     /** Returns the segment size, or empty for the broker's setting. */

@@ -33,6 +33,34 @@ class TopicSettingsTest {
     }
 
     @Test
+    void shareGroupsReplaceOnlyTheBrokersRetentionLimits() {
+        TopicSettings settings = TopicSettings.of(Map.of("retention.share.groups", "a,b", "retention.bytes", "5"));
+
+        assertThat(settings.retentionMillis()).hasValue(TopicSettings.NO_LIMIT);
+        assertThat(settings.retentionBytes()).hasValue(5);
+        assertThat(settings.describe(Map.of(TopicSetting.RETENTION_MS, 1_000L)))
+                .contains(new TopicSettings.Description(TopicSetting.RETENTION_MS, "-1", false));
+        assertThat(TopicSettings.of(Map.of("retention.share.groups", " ")).retentionMillis())
+                .isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"compact", "compact,delete", ""})
+    void shareGroupsNeedThePolicyDelete(String policy) {
+        assertThatThrownBy(() -> TopicSettings.of(Map.of("retention.share.groups", "a", "cleanup.policy", policy)))
+                .hasMessageContaining("Set cleanup.policy to delete");
+    }
+
+    @Test
+    void shareGroupsCanBeAppendedFromFeatureLevel6() {
+        var edited = new ListEdits(Map.of("retention.share.groups", "a"), Map.of()).addTo(Map.of(), Map.of());
+
+        assertThat(TopicSettings.retentionGroups(edited)).containsExactly("a");
+        TopicSetting.checkFeatureLevel(edited, 6);
+        assertThatThrownBy(() -> TopicSetting.checkFeatureLevel(edited, 5)).hasMessageContaining("feature level 6");
+    }
+
+    @Test
     void retentionCanBeLimited() {
         assertThat(TopicSettings.DEFAULT.retentionMillis()).isEmpty();
         assertThat(TopicSettings.DEFAULT.retentionBytes()).isEmpty();

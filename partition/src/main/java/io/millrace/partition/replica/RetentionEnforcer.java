@@ -44,6 +44,9 @@ import org.jspecify.annotations.Nullable;
 final class RetentionEnforcer {
     private static final int PENDING_DELETIONS_MAX = 1_024;
 
+    /** A smaller active segment is not worth a new file while it has live records. */
+    private static final long MOSTLY_DELETED_BYTES_MIN = 1 << 20;
+
     /** A request that waits for the log start offset to reach {@code offset}. */
     private record PendingDeletion(long offset, DeleteRecords request) {}
 
@@ -297,9 +300,9 @@ final class RetentionEnforcer {
     }
 
     /**
-     * Starts a new segment if the active one is too old or holds only deleted records. On a nearly full disk, its age
-     * does not matter, only whether that frees space. Only the periodic check does this, so that frequent DeleteRecords
-     * requests do not create a file each.
+     * Starts a new segment if the active one is too old or holds mostly deleted records. On a nearly full disk, its
+     * age does not matter, only whether that frees space. Only the periodic check does this, so that frequent
+     * DeleteRecords requests do not create a file each.
      */
     private void rollIfDue(List<SegmentSummary> segments, long nowMillis) {
         SegmentSummary active = segments.get(segments.size() - 1);
@@ -313,7 +316,13 @@ final class RetentionEnforcer {
         boolean isDue =
                 space == DiskSpace.NORMAL ? ageMillis >= segmentAgeMillisMax() : rollFreesSpace(segments, active);
         boolean hasRecords = active.nextOffset() > active.baseOffset();
-        return hasRecords && (isDue || active.nextOffset() <= state.logStartOffset());
+        return hasRecords && (isDue || active.nextOffset() <= state.logStartOffset() || isMostlyDeleted(active));
+    }
+
+    /** A queue with steady traffic always has a few live records, which would keep a whole segment of deleted ones. */
+    private boolean isMostlyDeleted(SegmentSummary active) {
+        return active.sizeBytes() >= MOSTLY_DELETED_BYTES_MIN
+                && state.logStartOffset() - active.baseOffset() >= active.nextOffset() - state.logStartOffset();
     }
 
     private long segmentAgeMillisMax() {

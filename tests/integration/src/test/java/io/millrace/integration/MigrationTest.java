@@ -226,6 +226,18 @@ class MigrationTest {
     }
 
     @Test
+    void mirrorContinuesPastTheRecordsThatShareGroupsHaveFinished() throws InterruptedException {
+        startCopy("finished");
+        source.admin().alterTopic("finished", Map.of("retention.share.groups", "workers"), List.of());
+        send(source, "finished", "missed");
+        source.admin().deleteRecords("finished", 0, send(source, "finished", "kept"));
+
+        assertThat(mirror("--topics finished --cutover")).startsWith("0 ").contains("offsets 1 to 1");
+        assertThat(target.admin().describeTopic("finished").configs())
+                .containsEntry("retention.share.groups", "workers");
+    }
+
+    @Test
     void cutoverFailsIfOnlyTheSourceHasRecordsThatAGroupHasNotRead() throws InterruptedException {
         startCopy("unread");
         commit(source, "unread", 0);

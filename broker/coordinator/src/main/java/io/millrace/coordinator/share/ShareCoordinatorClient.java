@@ -5,6 +5,7 @@ import static io.millrace.coordinator.share.protocol.ShareMessages.command;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.filter.RecordClassifier;
+import io.millrace.coordinator.format.Fence;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareCommand.LeaseAction;
 import io.millrace.coordinator.format.ShareReply;
@@ -20,6 +21,7 @@ import io.millrace.node.routing.PartitionGateway;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.ShareGroupSummary;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -28,9 +30,11 @@ import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.IntConsumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -188,6 +192,35 @@ public final class ShareCoordinatorClient {
                 command.build(), reply -> accepted(reply).getTraced().getGroupsList(), deadlineMillis);
     }
 
+    /**
+     * Returns the first offset that each group may still read in a partition. The read is linearizable, and sees only
+     * committed state. The stage never fails: a query has no entry if its coordinator is unavailable, or if its group
+     * is missing, is damaged or has no start offset in the partition. Needs feature level 6.
+     *
+     * @param queries at most about 500, so that they fit into one message between brokers
+     * @param metadataIndex a coordinator responds only once it has applied the metadata up to this index
+     */
+    public CompletionStage<Map<ShareCommand.GroupPartition, Long>> findFinished(
+            List<ShareCommand.GroupPartition> queries, long metadataIndex, long deadlineMillis) {
+        Map<ShareCommand.GroupPartition, Long> found = new ConcurrentHashMap<>();
+        List<CompletableFuture<?>> replies = new ArrayList<>();
+        Fence fence = Fence.newBuilder().setMetadataIndex(metadataIndex).build();
+        coordinators.topic().ifPresent(topic -> queries.stream()
+                .collect(Collectors.groupingBy(query -> CoordinatorClient.partitionOf(query.getGroup(), topic)))
+                .forEach((partition, own) -> {
+                    ShareCommand.Builder command = ShareCommand.newBuilder();
+                    command.getFindFinishedBuilder().addAllQueries(own);
+                    replies.add(coordinators
+                            .send(topic, partition, command.build(), CommandKind.READ, fence, 0, deadlineMillis)
+                            .thenAccept(reply -> reply.getFinished()
+                                    .getOffsetsMap()
+                                    .forEach((index, offset) -> found.put(own.get(index), offset)))
+                            .toCompletableFuture());
+                }));
+        return CompletableFuture.allOf(replies.toArray(CompletableFuture<?>[]::new))
+                .handle((done, unavailable) -> found);
+    }
+
     private CompletionStage<ShareReply> send(ShareCommand command, long waitMillis, long deadlineMillis) {
         return coordinators
                 .topic()
@@ -214,7 +247,8 @@ public final class ShareCoordinatorClient {
 
     private static CommandKind kindOf(ShareCommand command) {
         return switch (command.getTypeCase()) {
-            case DESCRIBE, LIST_GROUPS, LIST_MESSAGES, TRACE_MESSAGE, EXPORT_STATE, READ_COPY -> CommandKind.READ;
+            case DESCRIBE, LIST_GROUPS, LIST_MESSAGES, TRACE_MESSAGE, FIND_FINISHED, EXPORT_STATE, READ_COPY ->
+                CommandKind.READ;
             // A repeated ACQUIRE leases other messages, and the leases of the lost reply expire.
             case HEARTBEAT, LEAVE, END_SESSION, ACQUIRE, ALTER, RESOLVE_DEAD_LETTERS, IMPORT_STATE ->
                 CommandKind.IDEMPOTENT_WRITE;

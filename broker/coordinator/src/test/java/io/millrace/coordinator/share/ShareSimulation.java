@@ -246,7 +246,10 @@ final class ShareSimulation {
         }
         coordinator.start(
                 initial.stream().map(it -> new KeyedRecord<>(GROUP, it.build())).toList(), 800);
-        network.faultEvery(40, this::produce);
+        network.faultEvery(40, () -> {
+            produce();
+            checkRetention();
+        });
         for (String member : List.of("a", "b", "c")) {
             var topics = List.of(ShareCommands.subscribedTopic("t", TOPIC, starts.length));
             if (!withResets) {
@@ -281,6 +284,23 @@ final class ShareSimulation {
                         "was lost, or made no progress")));
         if (backlog() != blockedCount()) {
             throw new Violation("the group is stuck with a backlog of " + backlog());
+        }
+    }
+
+    /** Checks that retention.share.groups could delete only finished messages. */
+    private void checkRetention() {
+        for (int i = 0; i < starts.length && coordinator.isLoaded(); i++) {
+            PartitionKey partition = new PartitionKey(TOPIC, i);
+            long offset = coordinator
+                    .inspect(ShareCommands.findFinished(GROUP, partition).build())
+                    .getFinished()
+                    .getOffsetsOrDefault(0, 0);
+            logOf(partition, offset).stream()
+                    .limit(offset % RANGE)
+                    .forEach(message -> check(
+                            message.processed || message.deadLettered || (message.skipped && !message.failed),
+                            message,
+                            "could be deleted before it is finished"));
         }
     }
 

@@ -245,6 +245,11 @@ public final class SimulatedCoordinator<C, R, P extends Message> {
                 bug.forgetsEffectsInFailover() ? new StateChange<>(resumed.records(), resumed.completions()) : resumed);
     }
 
+    /** Returns whether a coordinator is running, which {@link #inspect} needs. */
+    public boolean isLoaded() {
+        return leader != null;
+    }
+
     /** Returns the current coordinator's reply to a command, outside the network. */
     public P inspect(C command) {
         return Objects.requireNonNull(leader)

@@ -4,6 +4,7 @@ import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.metadata.ListEdits;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSetting;
+import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.setting.Setting;
 import io.millrace.coordinator.schema.SchemaArchive;
 import io.millrace.errors.ApiException;
@@ -56,6 +57,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -145,6 +147,7 @@ public final class AdminApi {
         Resource topic = Resource.topic(request.getName());
         access.require(context, Operation.CREATE, topic);
         requireSubjects(request.getName(), Map.of(), request.getSettingsMap(), context);
+        requireRetentionGroups(Map.of(), request.getSettingsMap(), context);
         authorizeOwner(request.getOwner(), context);
         refuseRestoreSource(request.getSettingsMap());
         return dryRun
@@ -382,6 +385,8 @@ public final class AdminApi {
                 .map(TopicMetadata::settings)
                 .orElseGet(TreeMap::new);
         requireSubjects(request.getName(), stored, request.getSettingsMap(), context);
+        requireRetentionGroups(stored, request.getSettingsMap(), context);
+        requireRetentionGroups(stored, append, context);
         authorizeOwner(request.getOwner(), context);
         return dryRun
                 ? alter(request, edits, true, context)
@@ -455,6 +460,21 @@ public final class AdminApi {
                 access.require(context, Operation.DESCRIBE, Resource.subject(subject));
             }
         });
+    }
+
+    /**
+     * Requires {@code DESCRIBE} on the groups that a change adds to retention.share.groups, because the log start
+     * offset then reveals their progress. The deletions need no further right, because retention.ms can delete any
+     * record too.
+     */
+    private void requireRetentionGroups(
+            Map<String, String> stored, Map<String, String> requested, RequestContext context) {
+        Set<String> known = TopicSettings.retentionGroups(stored);
+        for (String group : TopicSettings.retentionGroups(requested)) {
+            if (!known.contains(group)) {
+                access.require(context, Operation.DESCRIBE, Resource.group(group));
+            }
+        }
     }
 
     /** Refuses a limit that this broker cannot honour. A stored one may be repeated, as Kafka's AlterConfigs does. */

@@ -58,6 +58,13 @@ public final class ShareMeters {
         registerBacklogs(shares::backlogs);
     }
 
+    public void registerRetention(Supplier<Number> blockedPartitions) {
+        Gauge.builder("millrace.share.retention.blocked.partitions", blockedPartitions)
+                .description("Partitions that this broker leads and that keep all their records, because a group in"
+                        + " retention.share.groups is missing or unavailable, or has not started to read them.")
+                .register(registry);
+    }
+
     /** No label has a group or a key. Their number is unbounded, and a key is a part of a record. */
     void registerBacklogs(Supplier<Stream<BacklogReport>> reports) {
         for (int level = 0; level < Classification.LEVELS; level++) {

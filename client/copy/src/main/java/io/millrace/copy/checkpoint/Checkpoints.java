@@ -14,6 +14,7 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** Lookups in a checkpoint. Pure. */
 public final class Checkpoints {
@@ -94,6 +95,13 @@ public final class Checkpoints {
     /** Returns whether the start of the topic's logs can be deleted. */
     public static boolean allowsDeletion(Topic topic) {
         return setting(topic, "cleanup.policy", "delete").contains("delete");
+    }
+
+    /** Returns whether the topic's retention deletes only the records that its share groups have finished. */
+    public static boolean deletesOnlyFinished(Topic topic) {
+        return !setting(topic, "retention.share.groups", "").isEmpty()
+                && Stream.of("retention.ms", "retention.bytes")
+                        .allMatch(limit -> setting(topic, limit, "-1").matches("-1|unlimited|" + Long.MAX_VALUE));
     }
 
     public static boolean isTiered(Topic topic) {

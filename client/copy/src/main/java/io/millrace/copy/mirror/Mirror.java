@@ -57,9 +57,11 @@ public final class Mirror implements AutoCloseable {
 
     /**
      * The settings that are copied only at the cutover. An import does not allow deduplication, and schema validation
-     * would refuse records that were written before it was turned on.
+     * would refuse records that were written before it was turned on. A share group of the target must not delete
+     * records that the source still has.
      */
-    private static final Pattern COPIED_AT_CUTOVER = Pattern.compile("deduplication\\..*|.*schema\\.validation.*");
+    private static final Pattern COPIED_AT_CUTOVER =
+            Pattern.compile("retention\\.share\\.groups|deduplication\\..*|.*schema\\.validation.*");
 
     private final SourceOptions options;
     private final boolean skipsDeleted;
@@ -338,7 +340,9 @@ public final class Mirror implements AutoCloseable {
             if (from > 0) {
                 String loss = "the source has deleted offsets " + from + " to " + (until - 1) + " of "
                         + partition.name() + " before they were copied";
-                refuseIf(!skipsDeleted, loss + ". Use --skip-deleted to continue without them");
+                refuseIf(
+                        !skipsDeleted && !Checkpoints.deletesOnlyFinished(partition.topic()),
+                        loss + ". Use --skip-deleted to continue without them");
                 listener.onWarning(loss);
             }
         }

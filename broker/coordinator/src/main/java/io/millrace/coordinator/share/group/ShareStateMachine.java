@@ -12,6 +12,7 @@ import io.millrace.coordinator.format.StoredLaneChunk;
 import io.millrace.coordinator.format.StoredShareGroup;
 import io.millrace.coordinator.format.StoredShareRecord;
 import io.millrace.coordinator.format.StoredTransition;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.Effect;
@@ -35,9 +36,11 @@ import io.millrace.errors.GroupError;
 import io.millrace.errors.RequestError;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.ListShareGroupsResponse;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -196,6 +199,7 @@ public final class ShareStateMachine
             case RESET -> decide(command, group -> group.reset(command, isDeleted));
             case LIST_GROUPS -> list(command);
             case TRACE_MESSAGE -> trace(command.getTraceMessage());
+            case FIND_FINISHED -> findFinished(command.getFindFinished());
             case LIST_MESSAGES -> decide(command, group -> group.inspector().list(command.getListMessages()));
             case RESOLVE_DEAD_LETTERS ->
                 decide(command, group -> group.resolveDeadLetters(command.getResolveDeadLetters(), isDeleted));
@@ -320,6 +324,24 @@ public final class ShareStateMachine
         var traced = ShareReply.Traced.newBuilder();
         groups.values().forEach(group -> group.inspector().trace(query).ifPresent(traced::addGroups));
         return reply().setTraced(traced).build();
+    }
+
+    /** The groups of a standby report nothing, because a failover can move them back. */
+    private ShareReply findFinished(ShareCommand.FindFinished command) {
+        var finished = ShareReply.Finished.newBuilder();
+        Map<String, Map<PartitionKey, Long>> byGroup = new HashMap<>();
+        for (int i = 0; i < command.getQueriesCount() && context.role().acceptsWrites(); i++) {
+            ShareCommand.GroupPartition query = command.getQueries(i);
+            ShareGroup group = groups.get(query.getGroup());
+            Long offset = group == null
+                    ? null
+                    : byGroup.computeIfAbsent(query.getGroup(), name -> group.state.firstNeededOffsets())
+                            .get(CommonMessages.decode(query.getPartition()));
+            if (offset != null) {
+                finished.putOffsets(i, offset);
+            }
+        }
+        return reply().setFinished(finished).build();
     }
 
     /** Creates the group if the command allows that, and then runs the action on it. */

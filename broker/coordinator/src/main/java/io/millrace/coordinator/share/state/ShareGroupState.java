@@ -36,6 +36,7 @@ import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
@@ -259,6 +260,31 @@ public final class ShareGroupState {
     /** Returns a range for each tracked message, in the order of sequences and for reading only. */
     public Stream<MessageRange> messages() {
         return ranges.stream().flatMap(MessageRange::singles);
+    }
+
+    /**
+     * Returns the first offset whose record the group may still read, for each partition in which its cursor has a
+     * position. A failed message stays tracked until its dead letter is written. A redriven message needs its record in
+     * the dead-letter topic, and not the original. A damaged group returns no partitions. Takes linear time.
+     */
+    public Map<PartitionKey, Long> firstNeededOffsets() {
+        Map<PartitionKey, Long> offsets = new TreeMap<>();
+        if (damaged) {
+            return offsets;
+        }
+        cursors.forEach((key, cursor) -> {
+            if (cursor.getDeadLetterTopicId() == 0 && cursor.getPosition() >= 0) {
+                offsets.put(key, lanes.startOffset(key, cursor.getPosition()));
+            }
+        });
+        BiConsumer<PartitionKey, Long> keep =
+                (partition, offset) -> offsets.computeIfPresent(partition, (key, first) -> Math.min(first, offset));
+        messages().map(MessageRange::location).forEach(at -> keep.accept(at.payloadPartition(), at.payloadOffset()));
+        cursors.values().stream()
+                .filter(cursor -> cursor.getDeadLetterTopicId() != 0 && cursor.getPosition() < cursor.getEndOffset())
+                .forEach(redrive ->
+                        keep.accept(new PartitionKey(redrive.getDeadLetterTopicId(), 0), redrive.getPosition()));
+        return offsets;
     }
 
     public static PartitionKey keyOf(StoredCursor cursor) {

@@ -89,6 +89,15 @@ public final class ShareCommands {
         return command(group).setDescribe(ShareCommand.Describe.getDefaultInstance());
     }
 
+    public static ShareCommand.Builder findFinished(String group, PartitionKey partition) {
+        ShareCommand.Builder command = ShareCommand.newBuilder();
+        command.getFindFinishedBuilder()
+                .addQueriesBuilder()
+                .setGroup(group)
+                .setPartition(CommonMessages.encode(partition));
+        return command;
+    }
+
     static ShareCommand.Builder delete(String group) {
         return command(group).setDelete(ShareCommand.Delete.getDefaultInstance());
     }

@@ -48,6 +48,7 @@ import io.millrace.protocol.v1.ShareGroupPartition;
 import io.millrace.protocol.v1.ShareGroupSummary;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HexFormat;
@@ -255,6 +256,57 @@ class ShareStateMachineTest {
         acquire("a", 1);
         settle("a", Action.REJECT, 0);
         send(new ShareResult.DeadLettersFailed("g", stalled.get(0).id(), scope));
+    }
+
+    @Test
+    void recordIsNeededUntilItsDeadLetterIsWrittenAndNotAfterARedrive() {
+        unwritable = 1;
+        produce(0, 3);
+        join(Map.of());
+        acquire("a", 3);
+        assertThat(firstNeeded("g", PARTITION)).containsExactly(0L);
+
+        settle("a", Action.ACKNOWLEDGE, 0);
+        settle("a", Action.REJECT, 1);
+        settle("a", Action.ACKNOWLEDGE, 2);
+        assertThat(firstNeeded("g", PARTITION)).containsExactly(1L);
+
+        deadLetters.addAll(stalled.get(0).messages());
+        send(new ShareResult.DeadLettersWritten("g", stalled.get(0).id(), Set.of()));
+        send(ShareCommands.resolveDeadLetters("g", 5, DEAD_LETTER_TOPIC, 1, true));
+        assertThat(acquire("a", 1)).containsExactly(1L);
+        int records = log.size();
+        assertThat(firstNeeded("g", PARTITION)).containsExactly(3L);
+        assertThat(log).hasSize(records);
+    }
+
+    @Test
+    void onlyAnIntactGroupOfAPrimaryReportsFinishedRecordsOfItsOwnPartitions() {
+        produce(0, 1);
+        join(Map.of());
+        acquire("a", 1);
+        settle("a", Action.ACKNOWLEDGE, 0);
+        joinWithKafka("undecided");
+
+        assertThat(firstNeeded("g", PARTITION)).containsExactly(1L);
+        assertThat(firstNeeded("missing", PARTITION)).isEmpty();
+        assertThat(firstNeeded("undecided", PARTITION)).isEmpty();
+        assertThat(firstNeeded("g", new PartitionKey(5, 1))).isEmpty();
+        assertThat(firstNeeded("g", new PartitionKey(7, 0))).isEmpty();
+        collect(machine.metadataChanged(Roles.of(Kind.STANDBY, 1), now));
+        assertThat(firstNeeded("g", PARTITION)).isEmpty();
+
+        log.add(new KeyedRecord<>(
+                "g", StoredShareRecord.newBuilder().setDamaged(true).build()));
+        failOver();
+        assertThat(firstNeeded("g", PARTITION)).isEmpty();
+    }
+
+    private Collection<Long> firstNeeded(String group, PartitionKey partition) {
+        return send(ShareCommands.findFinished(group, partition))
+                .getFinished()
+                .getOffsetsMap()
+                .values();
     }
 
     @Test
