@@ -2,7 +2,7 @@ package io.millrace.broker.listener.sqs;
 
 import io.millrace.errors.ErrorDescription;
 
-/** The error types of SQS. SDKs retry {@link #REQUEST_THROTTLED} and every status from 500 on. */
+/** The error types of SQS. SDKs retry every status from 500 on. */
 enum SqsError {
     ACCESS_DENIED(403, "AccessDeniedException", "AccessDenied"),
     BATCH_ENTRY_IDS_NOT_DISTINCT(400, "BatchEntryIdsNotDistinct", "AWS.SimpleQueueService.BatchEntryIdsNotDistinct"),
@@ -22,7 +22,8 @@ enum SqsError {
     QUEUE_DOES_NOT_EXIST(400, "QueueDoesNotExist", "AWS.SimpleQueueService.NonExistentQueue"),
     QUEUE_NAME_EXISTS(400, "QueueNameExists", "QueueAlreadyExists"),
     RECEIPT_HANDLE_IS_INVALID(404, "ReceiptHandleIsInvalid", "ReceiptHandleIsInvalid"),
-    REQUEST_THROTTLED(400, "RequestThrottled", "RequestThrottled"),
+    /** SQS returns 400, but a Celery worker exits if a long poll gets that. SDKs recognize throttling by the code. */
+    REQUEST_THROTTLED(503, "RequestThrottled", "RequestThrottled"),
     SERVICE_UNAVAILABLE(503, "ServiceUnavailable", "ServiceUnavailable"),
     TOO_MANY_ENTRIES_IN_BATCH_REQUEST(
             400, "TooManyEntriesInBatchRequest", "AWS.SimpleQueueService.TooManyEntriesInBatchRequest"),
@@ -70,7 +71,7 @@ enum SqsError {
 
     /** Returns whether the same request would fail again. */
     boolean isSenderFault() {
-        return status < 500 && this != REQUEST_THROTTLED;
+        return status < 500;
     }
 
     /** Creates an exception of this type. The message may quote the request, because it is escaped and truncated. */
