@@ -95,6 +95,7 @@ class AuthorizationTest {
             entry("RedriveDeadLetters", "{'group':'$G','topic':'$T'}"),
             entry("RedriveDeadLetter", "{'group':'$G','topic':'$T'}"),
             entry("ResetShareGroup", "{'group':'$G','partitions':[{'topic':'$T'}],'earliest':true}"),
+            entry("PurgeShareGroup", "{'group':'$G','topic':'$T'}"),
             entry("PurgeDeadLetters", "{'group':'$G','topic':'$T'}"),
             entry("LeaveGroup", "{'group':'$G','memberId':'m'}"),
             entry("FetchOffsets", "{'group':'$G','partitions':[{'topic':'$T'}]}"),
@@ -483,6 +484,22 @@ class AuthorizationTest {
         assertThat(reason(alice.send("AlterTopic", any))).isEmpty();
         grant(own);
         assertThat(reason(alice.send("AlterTopic", any))).as("a repeated value").isEmpty();
+    }
+
+    @Test
+    void retentionByAShareGroupNeedsTheRightToDescribeIt() throws Exception {
+        topic = "retained";
+        String create = fill("{'name':'$T','partitions':1,'settings':{'retention.share.groups':'first'}}");
+        String both = fill("{'name':'$T','settings':{'retention.share.groups':'first, second'}}");
+        Acl own = allow(ALL, Resource.topic(topic));
+
+        grant(own);
+        assertThat(alice.send("CreateTopic", create)).contains(DENIED, "first");
+        grant(own, allow(DESCRIBE, Resource.group("first")));
+        assertThat(reason(alice.send("CreateTopic", create))).isEmpty();
+        assertThat(alice.send("AlterTopic", both)).contains(DENIED, "second");
+        grant(own, allow(DESCRIBE, Resource.group("second")));
+        assertThat(reason(alice.send("AlterTopic", both))).isEmpty();
     }
 
     @Test

@@ -63,7 +63,7 @@ class SchedulerApiTest {
     }
 
     @Test
-    void oldPayloadSurvivesTheTruncationOfItsOffset() {
+    void oldPayloadSurvivesTheTruncationOfItsOffset() throws Exception {
         create("old", Map.of());
         Record record = Record.newBuilder()
                 .setKey(utf8("k"))
@@ -86,6 +86,10 @@ class SchedulerApiTest {
                 .setIncludeRecord(true)
                 .build();
         assertThat(scheduler.describeScheduledMessage(describe).getRecord()).isEqualTo(record);
+        assertThat(broker.http("/api/v1/scheduled/" + id).body()).contains(id).doesNotContain("headers");
+        assertThat(broker.http("/api/v1/scheduled/" + id.replace(":", "%3A") + "/record")
+                        .body())
+                .contains("headers");
     }
 
     @Test

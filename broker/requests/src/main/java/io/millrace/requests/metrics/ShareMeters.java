@@ -55,7 +55,19 @@ public final class ShareMeters {
         Gauge.builder("millrace.share.paused.groups", () -> shares.total(ShareStateMachine.Load::pausedGroups))
                 .description("Share groups of this broker that their circuit breaker has paused.")
                 .register(registry);
+        Gauge.builder(
+                        "millrace.share.operator.paused.groups",
+                        () -> shares.total(ShareStateMachine.Load::groupsPausedByOperator))
+                .description("Share groups of this broker that an operator has paused.")
+                .register(registry);
         registerBacklogs(shares::backlogs);
+    }
+
+    public void registerRetention(Supplier<Number> blockedPartitions) {
+        Gauge.builder("millrace.share.retention.blocked.partitions", blockedPartitions)
+                .description("Partitions that this broker leads and that keep all their records, because a group in"
+                        + " retention.share.groups is missing or unavailable, or has not started to read them.")
+                .register(registry);
     }
 
     /** No label has a group or a key. Their number is unbounded, and a key is a part of a record. */

@@ -129,7 +129,8 @@ public final class ShareBackupApi {
         backup.getCursorsList().forEach(cursor -> state.addCursors(cursor(cursor)));
         backup.getMessagesList().forEach(message -> state.addMessages(message(message)));
         ShareCoordinatorClient.validate(backup.getSettingsMap(), List.of());
-        ShareSettings.findLevel6Value(backup.getSettingsMap()).ifPresent(backend::requireQueueOperations);
+        ShareSettings.requireFeatureLevel(
+                backup.getSettingsMap(), backend.topics().metadata().featureLevel());
         try {
             addLanes(backup, state);
             // A record that fails this check would damage the group in the next replay.

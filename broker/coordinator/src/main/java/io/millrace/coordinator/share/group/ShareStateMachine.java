@@ -12,6 +12,7 @@ import io.millrace.coordinator.format.StoredLaneChunk;
 import io.millrace.coordinator.format.StoredShareGroup;
 import io.millrace.coordinator.format.StoredShareRecord;
 import io.millrace.coordinator.format.StoredTransition;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.Effect;
@@ -36,9 +37,11 @@ import io.millrace.errors.RequestError;
 import io.millrace.errors.TopicError;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.ListShareGroupsResponse;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -62,6 +65,7 @@ public final class ShareStateMachine
             int lanes,
             int leased,
             int pausedGroups,
+            int groupsPausedByOperator,
             List<BacklogReport> backlogs,
             List<String> fullGroups,
             List<String> groupsWithFailingExpressions) {}
@@ -196,10 +200,17 @@ public final class ShareStateMachine
             case SETTLE -> decide(command, group -> group.settle(command));
             case ALTER -> alter(command);
             case DESCRIBE -> decide(command, group -> group.describe(brokerId));
-            case DELETE -> withGroup(command, command.getKafka() ? this::deleteExceptKafkaConfigs : this::delete);
+            case DELETE ->
+                withGroup(
+                        command,
+                        group -> command.getKafka()
+                                ? deleteExceptKafkaConfigs(group)
+                                : delete(group, command.getDelete()));
             case RESET -> decide(command, group -> group.reset(command, isDeleted));
+            case PURGE -> decide(command, group -> group.purge(command.getPurge(), isDeleted));
             case LIST_GROUPS -> list(command);
             case TRACE_MESSAGE -> trace(command.getTraceMessage());
+            case FIND_FINISHED -> findFinished(command.getFindFinished());
             case LIST_MESSAGES -> decide(command, group -> group.inspector().list(command.getListMessages()));
             case RESOLVE_DEAD_LETTERS ->
                 decide(command, group -> group.resolveDeadLetters(command.getResolveDeadLetters(), isDeleted));
@@ -334,6 +345,24 @@ public final class ShareStateMachine
         return reply().setTraced(traced).build();
     }
 
+    /** The groups of a standby report nothing, because a failover can move them back. */
+    private ShareReply findFinished(ShareCommand.FindFinished command) {
+        var finished = ShareReply.Finished.newBuilder();
+        Map<String, Map<PartitionKey, Long>> byGroup = new HashMap<>();
+        for (int i = 0; i < command.getQueriesCount() && context.role().acceptsWrites(); i++) {
+            ShareCommand.GroupPartition query = command.getQueries(i);
+            ShareGroup group = groups.get(query.getGroup());
+            Long offset = group == null
+                    ? null
+                    : byGroup.computeIfAbsent(query.getGroup(), name -> group.state.firstNeededOffsets())
+                            .get(CommonMessages.decode(query.getPartition()));
+            if (offset != null) {
+                finished.putOffsets(i, offset);
+            }
+        }
+        return reply().setFinished(finished).build();
+    }
+
     /** Creates the group if the command allows that, and then runs the action on it. */
     private ShareReply create(ShareCommand command, Function<ShareGroup, ShareReply> action) {
         String name = command.getGroup();
@@ -404,6 +433,15 @@ public final class ShareStateMachine
             configs.advance();
         }
         return reply;
+    }
+
+    /** A group whose topics are all deleted has no progress to lose, so its consumers do not prevent the deletion. */
+    private ShareReply delete(ShareGroup group, ShareCommand.Delete command) {
+        boolean hasTopics = group.state.cursors.keySet().stream()
+                .map(PartitionKey::topicId)
+                .anyMatch(id ->
+                        !isDeleted.test(id) && !command.getDeletedTopicIdsList().contains(id));
+        return hasTopics ? delete(group) : remove(group);
     }
 
     private ShareReply delete(ShareGroup group) {

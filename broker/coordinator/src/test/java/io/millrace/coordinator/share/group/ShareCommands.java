@@ -101,6 +101,15 @@ public final class ShareCommands {
         return command(group).setDescribe(ShareCommand.Describe.getDefaultInstance());
     }
 
+    public static ShareCommand.Builder findFinished(String group, PartitionKey partition) {
+        ShareCommand.Builder command = ShareCommand.newBuilder();
+        command.getFindFinishedBuilder()
+                .addQueriesBuilder()
+                .setGroup(group)
+                .setPartition(CommonMessages.encode(partition));
+        return command;
+    }
+
     static ShareCommand.Builder delete(String group) {
         return command(group).setDelete(ShareCommand.Delete.getDefaultInstance());
     }
@@ -115,6 +124,10 @@ public final class ShareCommands {
     public static ShareCommand.Builder reset(String group, List<ShareCommand.StartOffsets> starts, List<Long> removed) {
         return command(group)
                 .setReset(ShareCommand.Reset.newBuilder().addAllStarts(starts).addAllRemovedTopicIds(removed));
+    }
+
+    public static ShareCommand.Builder purge(String group, SubscribedTopic topic, Map<Integer, Long> ends) {
+        return command(group).setPurge(startOffsets(topic, ends));
     }
 
     static ShareCommand.Builder resolveDeadLetters(

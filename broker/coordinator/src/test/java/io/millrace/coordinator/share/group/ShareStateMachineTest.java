@@ -48,6 +48,7 @@ import io.millrace.protocol.v1.ShareGroupPartition;
 import io.millrace.protocol.v1.ShareGroupSummary;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HexFormat;
@@ -255,6 +256,57 @@ class ShareStateMachineTest {
         acquire("a", 1);
         settle("a", Action.REJECT, 0);
         send(new ShareResult.DeadLettersFailed("g", stalled.get(0).id(), scope));
+    }
+
+    @Test
+    void recordIsNeededUntilItsDeadLetterIsWrittenAndNotAfterARedrive() {
+        unwritable = 1;
+        produce(0, 3);
+        join(Map.of());
+        acquire("a", 3);
+        assertThat(firstNeeded("g", PARTITION)).containsExactly(0L);
+
+        settle("a", Action.ACKNOWLEDGE, 0);
+        settle("a", Action.REJECT, 1);
+        settle("a", Action.ACKNOWLEDGE, 2);
+        assertThat(firstNeeded("g", PARTITION)).containsExactly(1L);
+
+        deadLetters.addAll(stalled.get(0).messages());
+        send(new ShareResult.DeadLettersWritten("g", stalled.get(0).id(), Set.of()));
+        send(ShareCommands.resolveDeadLetters("g", 5, DEAD_LETTER_TOPIC, 1, true));
+        assertThat(acquire("a", 1)).containsExactly(1L);
+        int records = log.size();
+        assertThat(firstNeeded("g", PARTITION)).containsExactly(3L);
+        assertThat(log).hasSize(records);
+    }
+
+    @Test
+    void onlyAnIntactGroupOfAPrimaryReportsFinishedRecordsOfItsOwnPartitions() {
+        produce(0, 1);
+        join(Map.of());
+        acquire("a", 1);
+        settle("a", Action.ACKNOWLEDGE, 0);
+        joinWithKafka("undecided");
+
+        assertThat(firstNeeded("g", PARTITION)).containsExactly(1L);
+        assertThat(firstNeeded("missing", PARTITION)).isEmpty();
+        assertThat(firstNeeded("undecided", PARTITION)).isEmpty();
+        assertThat(firstNeeded("g", new PartitionKey(5, 1))).isEmpty();
+        assertThat(firstNeeded("g", new PartitionKey(7, 0))).isEmpty();
+        collect(machine.metadataChanged(Roles.of(Kind.STANDBY, 1), now));
+        assertThat(firstNeeded("g", PARTITION)).isEmpty();
+
+        log.add(new KeyedRecord<>(
+                "g", StoredShareRecord.newBuilder().setDamaged(true).build()));
+        failOver();
+        assertThat(firstNeeded("g", PARTITION)).isEmpty();
+    }
+
+    private Collection<Long> firstNeeded(String group, PartitionKey partition) {
+        return send(ShareCommands.findFinished(group, partition))
+                .getFinished()
+                .getOffsetsMap()
+                .values();
     }
 
     @Test
@@ -692,6 +744,83 @@ class ShareStateMachineTest {
         assertThat(deadLetters).isEmpty();
         advance(90_000);
         assertThat(acquire("a", 100)).hasSize(99);
+    }
+
+    @Test
+    void pauseSurvivesAFailoverKeepsLeasesAndEndsForWaitingRequestsAtOnce() {
+        produce(0, 3);
+        join(Map.of());
+        assertThat(acquire("a", 1)).containsExactly(0L);
+        send(ShareCommands.alter("g", Map.of("paused", "true")));
+        failOver();
+
+        assertThat(settle("a", Action.RENEW, 0)).isTrue();
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
+        var waiting = await(request("b", 9));
+        assertThat(waiting.get()).isEmpty();
+        assertThat(machine.load().groupsPausedByOperator()).isOne();
+        assertThat(machine.load().pausedGroups()).isZero();
+
+        send(ShareCommands.alter("g", Map.of("paused", "false")));
+        assertThat(waiting.get()).containsExactly(1L, 2L);
+    }
+
+    @Test
+    void pauseStopsProbesAndResumeClosesTheCircuitBreaker() {
+        produce(0, 30);
+        join(Map.of("circuit.breaker.failure.percent", "90"));
+        acquire("a", 30).forEach(offset -> settle("a", Action.RELEASE, offset));
+        send(ShareCommands.alter("g", Map.of("paused", "true")));
+        advance(100_000);
+        assertThat(acquire("a", 30)).isEmpty();
+        assertThat(machine.load().pausedGroups()).isOne();
+
+        send(command("g").setAlter(ShareCommand.Alter.newBuilder().addReset("paused")));
+
+        assertThat(acquire("a", 30)).hasSize(30);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"paused,true,false", "dead.letter.headers,true,false", "lease.ms,0,100"})
+    void valueThatRelease3DoesNotKnowNeedsFeatureLevel6(String name, String newValue, String oldValue) {
+        assertThatThrownBy(() -> ShareSettings.requireFeatureLevel(Map.of(name, newValue), 5))
+                .hasMessageContaining(name + "=" + newValue + " needs feature level 6");
+        ShareSettings.requireFeatureLevel(Map.of(name, oldValue), 5);
+        ShareSettings.requireFeatureLevel(Map.of(name, newValue), 6);
+    }
+
+    @Test
+    void purgeFinishesLeasedDelayedAndRedrivenMessagesAndNeverMovesBack() {
+        produce(0, 5);
+        join(Map.of());
+        acquire("a", 5);
+        settle("a", Action.REJECT, 0);
+        send(ShareCommands.resolveDeadLetters("g", 5, DEAD_LETTER_TOPIC, 1, true));
+        settle("a", Action.RELEASE, 1);
+        settle("a", Action.ACKNOWLEDGE, 4);
+
+        send(ShareCommands.purge("g", ShareCommands.subscribedTopic("t", 5, 1), Map.of(0, 3L)));
+        failOver();
+
+        assertThat(settle("a", Action.REJECT, 2)).isFalse();
+        advance(60_000);
+        produce(0, 1);
+        assertThat(acquire("a", 9)).containsExactly(5L);
+    }
+
+    @Test
+    void groupWithLeasesCanBeDeletedOnlyAfterItsTopics() {
+        produce(0, 1);
+        join(Map.of());
+        acquire("a", 1);
+        failOver();
+        var delete = ShareCommands.delete("g");
+
+        delete.getDeleteBuilder().addDeletedTopicIds(7);
+        assertThat(send(delete)).matches(ShareReply::hasRejected);
+        delete.getDeleteBuilder().addDeletedTopicIds(5);
+        assertThat(send(delete)).matches(ShareReply::hasDone);
+        assertThat(groupNames()).isEmpty();
     }
 
     @Test
