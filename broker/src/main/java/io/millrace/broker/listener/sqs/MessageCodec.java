@@ -94,6 +94,14 @@ final class MessageCodec {
                 text(headers, SENT_MILLIS).map(Longs::tryParse).orElse(record.timestampMillis()));
     }
 
+    /** Returns the queue that a dead letter came from, or empty for any other record. */
+    static Optional<String> deadLetterSource(StoredRecord record) {
+        return record.headers().stream()
+                .filter(header -> header.key().equals(DEAD_LETTER_PREFIX + "errors.topic"))
+                .findFirst()
+                .flatMap(header -> MessageText.decode(bytesOf(header.value())));
+    }
+
     /** Returns the id of a message whose record has none. */
     static String idAt(long topicId, int partition, long offset) {
         return UUID.nameUUIDFromBytes((topicId + "/" + partition + "/" + offset).getBytes(StandardCharsets.UTF_8))

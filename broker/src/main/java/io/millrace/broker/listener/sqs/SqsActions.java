@@ -19,6 +19,8 @@ final class SqsActions {
         all.addAll(new QueueLookupActions(apis.admin(), queues).actions());
 
         // Messages
+        all.add(new ReceiveAction(apis.queues().shares(), queues).action());
+        all.addAll(new SettleActions(apis.queues().shares(), queues, apis.errors()).actions());
 
         SortedMap<String, SqsAction<?>> byName = new TreeMap<>();
         all.forEach(action -> byName.put(action.name(), action));

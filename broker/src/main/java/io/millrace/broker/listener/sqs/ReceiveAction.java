@@ -1,0 +1,157 @@
+package io.millrace.broker.listener.sqs;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.requests.share.PollRequest;
+import io.millrace.requests.share.PollResult;
+import io.millrace.requests.share.ShareApi;
+import io.millrace.requests.share.SharedPartition;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.OptionalInt;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The action ReceiveMessage, which is a poll of the queue's share group. */
+final class ReceiveAction {
+    private static final int MESSAGES_MAX = 10;
+    private static final int WAIT_SECONDS_MAX = 20;
+
+    /** The limit for the records of a response. The first record may exceed it. */
+    private static final int RESPONSE_BYTES_MAX = 1 << 20;
+
+    private static final Map<String, String> STANDARD_GROUP = Map.of("defaults", "sqs");
+    private static final Map<String, String> FIFO_GROUP = Map.of("defaults", "sqs", "ordering", "key");
+
+    /**
+     * {@code ReceiveRequestAttemptId} is ignored.
+     *
+     * @param attributeNames the older name of {@code MessageSystemAttributeNames}
+     */
+    record Request(
+            @Nullable String queueUrl,
+            @Nullable Integer maxNumberOfMessages,
+            @Nullable Integer visibilityTimeout,
+            @Nullable Integer waitTimeSeconds,
+            List<String> attributeNames,
+            List<String> messageSystemAttributeNames,
+            List<String> messageAttributeNames) {}
+
+    /** SQS omits an empty list, and many programs test whether the member is present. */
+    record Response(@JsonInclude(JsonInclude.Include.NON_EMPTY) List<Received> messages) {}
+
+    record Received(
+            String messageId,
+            String receiptHandle,
+            String body,
+            @JsonProperty("MD5OfBody") String bodyMd5,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, String> attributes,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, MessageAttribute> messageAttributes,
+            @JsonProperty("MD5OfMessageAttributes") @Nullable String attributesMd5) {}
+
+    private final ShareApi shares;
+    private final QueueResolver queues;
+
+    ReceiveAction(ShareApi shares, QueueResolver queues) {
+        this.shares = shares;
+        this.queues = queues;
+    }
+
+    SqsAction<?> action() {
+        return SqsAction.change("ReceiveMessage", Request.class, this::receiveMessage);
+    }
+
+    private CompletionStage<Response> receiveMessage(Request request, SqsCall call) {
+        AttributeSelection system = AttributeSelection.of(
+                Stream.concat(request.attributeNames().stream(), request.messageSystemAttributeNames().stream())
+                        .toList());
+        AttributeSelection custom = AttributeSelection.of(request.messageAttributeNames());
+        return queues.byUrl(request.queueUrl(), call)
+                .thenCompose(queue -> shares.poll(
+                        toPoll(request, queue),
+                        call.isDisconnected(),
+                        call.caller(),
+                        call.memory().newReservation()))
+                .thenApply(result -> new Response(result.messages().stream()
+                        .map(leased -> toReceived(leased, result.member().memberId(), system, custom))
+                        .toList()));
+    }
+
+    private static PollRequest toPoll(Request request, SqsQueue queue) {
+        int count = Objects.requireNonNullElse(request.maxNumberOfMessages(), 1);
+        int waitSeconds = Objects.requireNonNullElse(request.waitTimeSeconds(), queue.receiveWaitSeconds());
+        Integer visibilityTimeout = request.visibilityTimeout();
+        return new PollRequest(
+                queue.name(),
+                queue.name(),
+                SqsParameters.inRange("MaxNumberOfMessages", count, 1, MESSAGES_MAX),
+                RESPONSE_BYTES_MAX,
+                TimeUnit.SECONDS.toMillis(SqsParameters.inRange("WaitTimeSeconds", waitSeconds, 0, WAIT_SECONDS_MAX)),
+                visibilityTimeout == null
+                        ? OptionalInt.empty()
+                        : OptionalInt.of(SettleActions.leaseMillis(visibilityTimeout)),
+                queue.isFifo() ? FIFO_GROUP : STANDARD_GROUP);
+    }
+
+    private static Received toReceived(
+            PollResult.Message leased, String memberId, AttributeSelection system, AttributeSelection custom) {
+        SharedPartition source = leased.partition();
+        StoredRecord record = leased.record();
+        SqsMessage message = MessageCodec.decode(record, source.topicId(), source.partition());
+        var handle = new ReceiptHandle(
+                UUID.fromString(memberId),
+                source.topicId(),
+                source.partition(),
+                record.offset(),
+                leased.deliveryCount());
+
+        Map<String, String> systemAttributes = new TreeMap<>();
+        systemAttributesOf(leased, message).forEach((name, value) -> {
+            if (value != null && system.includes(name)) {
+                systemAttributes.put(name, value.toString());
+            }
+        });
+        // Without the marker, a consumer could not distinguish Base64 from the text that a producer sent.
+        Map<String, MessageAttribute> attributes = new TreeMap<>(message.attributes());
+        attributes.keySet().removeIf(name -> !custom.includes(name) && !name.equals(MessageCodec.ENCODING_ATTRIBUTE));
+        return new Received(
+                Objects.requireNonNull(message.id()),
+                handle.encode(),
+                message.body(),
+                MessageText.md5(message.body()),
+                systemAttributes,
+                attributes,
+                MessageAttribute.md5(attributes));
+    }
+
+    /** The value of an attribute that the message does not have is null. */
+    private static Map<String, @Nullable Object> systemAttributesOf(PollResult.Message leased, SqsMessage message) {
+        Map<String, @Nullable Object> all = new TreeMap<>();
+        all.put("ApproximateFirstReceiveTimestamp", leased.firstPollMillis());
+        all.put("ApproximateReceiveCount", leased.deliveryCount());
+        all.put("AWSTraceHeader", message.traceHeader());
+        all.put(
+                "DeadLetterQueueSourceArn",
+                MessageCodec.deadLetterSource(leased.record())
+                        .map(SqsQueue::arn)
+                        .orElse(null));
+        all.put("MessageGroupId", message.groupId());
+        all.put("SenderId", message.senderId());
+        all.put("SentTimestamp", message.sentMillis());
+        if (SqsQueue.isFifo(leased.partition().topic())) {
+            // Workers rely on these. A record without a key has no order, like the only message of a group.
+            all.put("MessageGroupId", Objects.requireNonNullElse(message.groupId(), message.id()));
+            all.put("MessageDeduplicationId", Objects.requireNonNullElse(message.deduplicationId(), message.id()));
+            all.put(
+                    "SequenceNumber",
+                    MessageCodec.sequenceNumber(leased.record().offset()));
+        }
+        return all;
+    }
+}
