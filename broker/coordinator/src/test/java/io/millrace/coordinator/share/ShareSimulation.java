@@ -325,16 +325,16 @@ final class ShareSimulation {
     private void checkRetention() {
         for (int i = 0; i < starts.length && coordinator.isLoaded(); i++) {
             PartitionKey partition = new PartitionKey(TOPIC, i);
-            long offset = coordinator
-                    .inspect(ShareCommands.findFinished(GROUP, partition).build())
-                    .getFinished()
-                    .getOffsetsOrDefault(0, 0);
-            logOf(partition, offset).stream()
-                    .limit(offset % RANGE)
-                    .forEach(message -> check(
-                            message.processed || message.deadLettered || (message.skipped && !message.failed),
-                            message,
-                            "could be deleted before it is finished"));
+            // The reply waits for the commit of the state that it has seen, such as a purge.
+            coordinator.handle(ShareCommands.findFinished(GROUP, partition).build(), reply -> {
+                long offset = reply.getFinished().getOffsetsOrDefault(0, 0);
+                logOf(partition, offset).stream()
+                        .limit(offset % RANGE)
+                        .forEach(message -> check(
+                                message.processed || message.deadLettered || (message.skipped && !message.failed),
+                                message,
+                                "could be deleted before it is finished"));
+            });
         }
     }
 
