@@ -93,10 +93,9 @@ record HttpTransport(
         var normalizer = new RequestNormalizer(settings.getParserSettings().getMaxHeaderCount());
         return BidiFlow.fromFlows(
                 Flow.of(SslTlsOutbound.class),
-                Flow.of(SessionBytes.class)
-                        .map(received -> new SessionBytes(received.session(), normalizer.normalize(received.bytes())))
-                        .filter(normalized -> normalized.bytes().nonEmpty())
-                        .map(SslTlsInbound.class::cast));
+                Flow.of(SessionBytes.class).mapConcat(received -> normalizer.normalize(received.bytes()).stream()
+                        .<SslTlsInbound>map(piece -> new SessionBytes(received.session(), piece))
+                        .toList()));
     }
 
     private static BidiFlow<SslTlsOutbound, ByteString, ByteString, SessionBytes, NotUsed> encrypting(BrokerTls tls) {

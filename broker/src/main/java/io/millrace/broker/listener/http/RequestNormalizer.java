@@ -21,6 +21,7 @@ import io.netty.handler.codec.http.TooLongHttpHeaderException;
 import io.netty.util.AsciiString;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 
@@ -42,7 +43,14 @@ final class RequestNormalizer extends SimpleChannelInboundHandler<HttpObject> {
     private static final int HEADERS_BYTES_MAX = 64 << 10;
     private static final Pattern LENGTH = Pattern.compile("[0-9]{1,18}");
 
+    /**
+     * Akka's parser recurses for each request in its input, and a stack overflow terminates the actor system. A request
+     * therefore starts a new piece if the current one has this size.
+     */
+    private static final int PIECE_BYTES = 512;
+
     private final EmbeddedChannel channel;
+    private List<ByteString> pieces = new ArrayList<>();
     private ByteArrayOutputStream output = new ByteArrayOutputStream();
     private boolean started;
     private boolean chunked;
@@ -53,8 +61,8 @@ final class RequestNormalizer extends SimpleChannelInboundHandler<HttpObject> {
         channel.config().setAllocator(new UnpooledByteBufAllocator(false));
     }
 
-    /** Returns the bytes for Akka, which may be none. All input after a malformed request is dropped. */
-    ByteString normalize(ByteString received) {
+    /** Returns the pieces for Akka, which may be none. All input after a malformed request is dropped. */
+    List<ByteString> normalize(ByteString received) {
         if (!started && received.nonEmpty()) {
             started = true;
             if (received.apply(0) == PlaintextDetector.HANDSHAKE) {
@@ -64,9 +72,17 @@ final class RequestNormalizer extends SimpleChannelInboundHandler<HttpObject> {
         if (!failed) {
             channel.writeInbound(Unpooled.wrappedBuffer(received.toArray()));
         }
-        byte[] normalized = output.toByteArray();
-        output = new ByteArrayOutputStream();
-        return ByteString.fromArrayUnsafe(normalized);
+        endPiece();
+        List<ByteString> normalized = pieces;
+        pieces = new ArrayList<>();
+        return normalized;
+    }
+
+    private void endPiece() {
+        if (output.size() > 0) {
+            pieces.add(ByteString.fromArrayUnsafe(output.toByteArray()));
+            output = new ByteArrayOutputStream();
+        }
     }
 
     @Override
@@ -103,6 +119,9 @@ final class RequestNormalizer extends SimpleChannelInboundHandler<HttpObject> {
                 || (lengths.isEmpty() && HttpUtil.getContentLength(request, 0L) != 0)) {
             fail("the length of its body is ambiguous; send one Content-Length, or Transfer-Encoding: chunked");
             return;
+        }
+        if (output.size() >= PIECE_BYTES) {
+            endPiece();
         }
         write(request.method() + " " + request.uri() + " " + request.protocolVersion() + "\r\n");
         request.headers().forEach(header -> write(header.getKey() + ": " + header.getValue() + "\r\n"));
