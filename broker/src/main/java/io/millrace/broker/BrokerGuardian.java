@@ -198,7 +198,9 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 backend.authenticator(),
                 backend.access(),
                 resources.listeners.clients().connections().receiveMemory(),
-                resources.listeners.requests());
+                resources.listeners.requests(),
+                resources.metrics.sqs(),
+                resources.listeners.limits().httpConnectionsMax());
         // The delay does not pass while the port is closed.
         Duration bootstrapDelay = settings.cluster().bootstrapDelay().minus(resources.earlyProbes.releasePort());
         context.pipeToSelf(

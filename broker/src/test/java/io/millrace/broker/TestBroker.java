@@ -37,6 +37,7 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManager;
 
 /** A real broker in this JVM, with gRPC and HTTP on loopback, LevelDB, and logs on disk. */
 public final class TestBroker implements AutoCloseable {
@@ -95,6 +96,10 @@ public final class TestBroker implements AutoCloseable {
     /** Returns a client's context that trusts a secure broker. */
     public SSLContext sslContext(Optional<CertifiedKey> certificate) {
         return TlsStores.context(certificate, authorities());
+    }
+
+    public TrustManager trustManager() {
+        return TlsStores.trustManager(authorities());
     }
 
     /** Returns a new channel, with TLS if the broker is secure. It is closed with the broker. */

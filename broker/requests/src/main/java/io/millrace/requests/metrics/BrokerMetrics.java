@@ -46,6 +46,7 @@ public final class BrokerMetrics implements AutoCloseable {
     private final JvmGcMetrics gc = new JvmGcMetrics();
     private final TopicMeters topics;
     private final RequestMeters requests;
+    private final SqsMeters sqs;
     private final ReplicaMeters replicas;
     private final ClientPortMeters clientPort = new ClientPortMeters(registry);
     private final CapacityRegistry capacities = new CapacityRegistry();
@@ -65,6 +66,7 @@ public final class BrokerMetrics implements AutoCloseable {
     public BrokerMetrics(int topicsMax) {
         this.topics = new TopicMeters(registry, topicsMax);
         this.requests = new RequestMeters(registry, topics);
+        this.sqs = new SqsMeters(registry);
         this.replicas = new ReplicaMeters(registry);
         this.journalFsyncs = fsyncTimer(
                 registry, "millrace.hard.state.fsync", "Time to fsync one batch of Raft terms and votes (LevelDB).");
@@ -91,6 +93,10 @@ public final class BrokerMetrics implements AutoCloseable {
 
     public RequestMeters requests() {
         return requests;
+    }
+
+    public SqsMeters sqs() {
+        return sqs;
     }
 
     public ReplicaMeters replicas() {

@@ -22,6 +22,7 @@ import akka.stream.javadsl.Source;
 import akka.util.ByteString;
 import com.google.common.base.Suppliers;
 import com.typesafe.config.Config;
+import io.millrace.broker.listener.sqs.SqsCredentials;
 import io.millrace.broker.listener.sqs.SqsEndpoint;
 import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.common.dispatch.Tenant;
@@ -41,6 +42,7 @@ import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
 import io.millrace.requests.memory.OutboundResponse;
 import io.millrace.requests.memory.RequestBudget;
+import io.millrace.requests.metrics.SqsMeters;
 import io.millrace.requests.request.AccessControl;
 import io.millrace.requests.request.ConnectionId;
 import io.millrace.requests.request.RequestContext;
@@ -91,8 +93,13 @@ public final class ManagementServer {
     /** A body also exists as text and as a parsed message. */
     private static final int HEAP_BYTES_PER_BODY_BYTE = 3;
 
-    /** Akka's buffers are not charged, so a small heap gets fewer connections. */
-    private static final int HEAP_BYTES_PER_CONNECTION = 3 << 20;
+    /**
+     * Akka's buffers are not charged, so a small heap gets fewer connections. A client that keeps sending while its
+     * request waits can fill less than half of this.
+     */
+    private static final int HEAP_BYTES_PER_CONNECTION = 512 << 10;
+
+    private static final int HEAP_BYTES_PER_TLS_CONNECTION = 3 << 19;
 
     private static final int RESPONSE_CHUNK_BYTES = 16 << 10;
 
@@ -105,14 +112,15 @@ public final class ManagementServer {
      */
     record Limits(int connectionsMax, Duration requestInterval, Duration bodyTimeout) {
         /** Derives the limits from Akka's, which bound the headers and are set in {@code millrace-akka.conf}. */
-        static Limits of(Config config) {
+        static Limits of(Config config, long descriptorsMax, boolean isTls) {
             Config akka = config.getConfig("akka.http.server");
             // Two thirds, so that Akka accepts new connections while evicted ones are closing.
             int connectionsMax = (int) Math.max(
                     1,
                     Math.min(
-                            akka.getInt("max-connections") * 2 / 3,
-                            HeapBudget.heapBytes() / HEAP_BYTES_PER_CONNECTION));
+                            Math.min(akka.getInt("max-connections"), descriptorsMax) * 2 / 3,
+                            HeapBudget.heapBytes()
+                                    / (isTls ? HEAP_BYTES_PER_TLS_CONNECTION : HEAP_BYTES_PER_CONNECTION)));
             return new Limits(connectionsMax, akka.getDuration("idle-timeout"), Duration.ofSeconds(10));
         }
     }
@@ -171,6 +179,8 @@ public final class ManagementServer {
     /**
      * Creates a server that builds its routes for the first request, because that is slow in a new JVM. The port stays
      * closed until {@link #bind}.
+     *
+     * @param descriptorsMax the port's share of the file descriptors
      */
     public static ManagementServer create(
             ActorSystem<?> system,
@@ -178,7 +188,9 @@ public final class ManagementServer {
             Authenticator authenticator,
             AccessControl access,
             ReceiveMemoryPool bodies,
-            RequestBudget requests) {
+            RequestBudget requests,
+            SqsMeters sqsMeters,
+            long descriptorsMax) {
         var routes =
                 Suppliers.memoize(() -> AkkaManagement.get(system).getRoutes().handler(system));
         ManagementBackend.Components components = system.settings()
@@ -189,14 +201,14 @@ public final class ManagementServer {
         return new ManagementServer(
                 system,
                 request -> routes.get().apply(request),
-                new SqsEndpoint(components.apis(), components.allowsChanges())::handle,
+                new SqsEndpoint(components.apis(), components.allowsChanges(), sqsMeters)::handle,
                 new HostFilter(settings),
                 authenticator,
                 components.sessions(),
                 access,
                 bodies,
                 requests,
-                Limits.of(settings.akka()));
+                Limits.of(settings.akka(), descriptorsMax, settings.security().enabled()));
     }
 
     /** Opens the port. It stays open until the actor system terminates. */
@@ -341,6 +353,10 @@ public final class ManagementServer {
             return CompletableFuture.completedFuture(
                     malformed(problem.get().value()).addHeader(Connection.create("close")));
         }
+        Optional<HttpResponse> outdated = SqsEndpoint.refuseQueryProtocol(request);
+        if (outdated.isPresent()) {
+            return CompletableFuture.completedFuture(withoutReadingBody(request, outdated.get()));
+        }
         Optional<HttpResponse> file = console.find(request);
         if (file.isPresent()) {
             return CompletableFuture.completedFuture(file.get());
@@ -350,7 +366,8 @@ public final class ManagementServer {
                 .thenApply(session -> assign(connection, session))
                 .handle((session, thrown) -> thrown == null
                         ? receiveAndRoute(request.addAttribute(SESSION, session), connection)
-                        : CompletableFuture.completedFuture(rejection(request, ApiException.unwrap(thrown))))
+                        : CompletableFuture.completedFuture(
+                                withoutReadingBody(request, ErrorResponses.of(ApiException.unwrap(thrown)))))
                 .thenCompose(response -> response);
     }
 
@@ -373,14 +390,17 @@ public final class ManagementServer {
         }
 
         return authenticator.authenticate(
-                request.getHeader("Authorization").map(HttpHeader::value).orElse(""),
+                SqsEndpoint.matches(request)
+                        ? SqsCredentials.authorization(request)
+                        : request.getHeader("Authorization")
+                                .map(HttpHeader::value)
+                                .orElse(""),
                 request.getAttribute(AttributeKeys.sslSession).map(SslSessionInfo::getSession),
                 connectionOf(request).remoteAddress());
     }
 
     /** Returns the error for a request whose body is not read. The connection cannot be reused after such a body. */
-    private static HttpResponse rejection(HttpRequest request, Throwable problem) {
-        HttpResponse response = ErrorResponses.of(problem);
+    private static HttpResponse withoutReadingBody(HttpRequest request, HttpResponse response) {
         return request.entity() instanceof HttpEntity.Strict
                 ? response
                 : response.addHeader(Connection.create("close"));
@@ -418,10 +438,23 @@ public final class ManagementServer {
                 : CompletableFuture.completedFuture(malformed("its connection is closed"));
         Executor executor = ClientDispatchers.requests(system);
         Tenant tenant = callerOf(request).tenant(authenticator);
-        RequestBudget.Charge charge = requests.acquire(accountOf(callerOf(request)), bytes);
+        RequestBudget.Charge charge = charge(request, bytes);
         return CompletableFuture.completedFuture(task)
                 .thenComposeAsync(Supplier::get, tenant.on(executor))
                 .whenComplete((response, thrown) -> charge.close());
+    }
+
+    /** Long polls count as waiting fetches, so that they cannot take the memory of the console and of metrics. */
+    private RequestBudget.Charge charge(HttpRequest request, long bytes) {
+        String account = accountOf(callerOf(request));
+        if (!SqsEndpoint.mayWait(request)) {
+            return requests.acquire(account, bytes);
+        }
+        RequestBudget.Charge charge = requests.openWaiting(account);
+        if (!charge.tryStart(bytes)) {
+            throw charge.refusal(bytes).asException();
+        }
+        return charge;
     }
 
     private String accountOf(RequestContext caller) {

@@ -32,8 +32,11 @@ public final class ConnectionLimits extends Setup {
     /** Each other broker opens two connections to the cluster port, and completes their handshakes at once. */
     private static final int CLUSTER_HANDSHAKES_MAX = 128;
 
-    /** More than the HTTP server accepts, and enough for the replication connections of 50 brokers. */
+    /** Enough for the replication connections of 50 brokers. */
     private static final int PORT_DESCRIPTORS = 512;
+
+    /** As many as the HTTP server accepts. Each long poll of an SQS consumer has its own connection. */
+    private static final int HTTP_DESCRIPTORS = 12_288;
 
     /** The descriptors for libraries, journals, snapshots and outbound connections. */
     private static final int OWN_DESCRIPTORS = 512;
@@ -62,7 +65,7 @@ public final class ConnectionLimits extends Setup {
                 () -> clientDescriptors(total, runningReplicasMax.getAsInt()),
                 memory.localState(),
                 receiveMemory(settings, memory.inFlight()));
-        this.http = new Limit("millrace.http.port", perPort);
+        this.http = new Limit("millrace.http.port", httpDescriptors(total));
         this.cluster = new Limit("millrace.cluster.port", perPort);
         this.replicationConnectionsMax = perPort;
         // At most half of the port's share, so that unauthenticated connections cannot fill it.
@@ -76,10 +79,15 @@ public final class ConnectionLimits extends Setup {
         return Math.min(total / 16, Math.max(PORT_DESCRIPTORS, total / 64));
     }
 
+    private static long httpDescriptors(long total) {
+        return Math.min(total / 16, HTTP_DESCRIPTORS);
+    }
+
     /** Returns the share of the client port, while this many replicas may run. */
     static long clientDescriptors(long total, int replicas) {
         long forLogs = (long) FileDescriptors.PER_REPLICA * replicas;
-        return Math.max(total / 4, total - 3 * portDescriptors(total) - OWN_DESCRIPTORS - forLogs);
+        return Math.max(
+                total / 4, total - 2 * portDescriptors(total) - httpDescriptors(total) - OWN_DESCRIPTORS - forLogs);
     }
 
     /** Keeps descriptors for the logs of as many replicas as the supplier returns. It must be cheap and thread-safe. */
@@ -116,6 +124,11 @@ public final class ConnectionLimits extends Setup {
     /** Returns the share of the replication port, which enforces it by closing connections without a handshake. */
     public long replicationConnectionsMax() {
         return replicationConnectionsMax;
+    }
+
+    /** Returns the share of the HTTP port. Beyond it, new connections are closed, including those of probes. */
+    public long httpConnectionsMax() {
+        return http.connectionsMax;
     }
 
     /** Counts a new connection to one of the ports that Akka serves. Returns false if the caller must close it. */

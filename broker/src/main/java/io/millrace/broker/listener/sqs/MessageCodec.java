@@ -30,15 +30,18 @@ final class MessageCodec {
     private static final String SENDER_ID = "sqs:sender-id";
     private static final String SENT_MILLIS = "sqs:sent-millis";
 
+    /** The first topic of a message whose id comes from its position, so that it keeps the id as a dead letter. */
+    private static final String TOPIC_ID = "sqs:topic-id";
+
     /** Followed by the name of an attribute whose data type is not plain {@code String}. */
     private static final String TYPE_PREFIX = "sqs:type:";
 
     /** The headers that a share group adds to a dead letter. They are not attributes of the sender. */
-    private static final String DEAD_LETTER_PREFIX = "__dlq.";
+    static final String DEAD_LETTER_PREFIX = "__dlq.";
 
     private MessageCodec() {}
 
-    static Record encode(SqsMessage message) {
+    static Record encode(SqsMessage message, long topicId) {
         Record.Builder record = Record.newBuilder().setValue(ByteString.copyFromUtf8(message.body()));
         if (message.groupId() != null) {
             record.setKey(ByteString.copyFromUtf8(message.groupId()));
@@ -50,6 +53,7 @@ final class MessageCodec {
             }
         });
         addHeader(record, MESSAGE_ID, message.id());
+        addHeader(record, TOPIC_ID, message.id() == null ? topicId : null);
         addHeader(record, DEDUPLICATION_ID, message.deduplicationId());
         addHeader(record, TRACE_HEADER, message.traceHeader());
         addHeader(record, SENDER_ID, message.senderId());
@@ -84,14 +88,27 @@ final class MessageCodec {
         }
         byte[] key = bytesOf(record.key());
         return new SqsMessage(
-                text(headers, MESSAGE_ID).orElseGet(() -> idAt(topicId, partition, record.offset())),
+                text(headers, MESSAGE_ID)
+                        .or(() -> idBeforeDeadLetter(headers))
+                        .orElseGet(() -> idAt(topicId, partition, record.offset())),
                 body.orElseGet(() -> base64(value)),
                 attributes,
                 key.length == 0 ? null : MessageText.decode(key).orElseGet(() -> base64(key)),
-                text(headers, DEDUPLICATION_ID).orElse(null),
+                text(headers, DEDUPLICATION_ID)
+                        .or(() -> text(headers, DEAD_LETTER_PREFIX + "original." + DEDUPLICATION_ID))
+                        .orElse(null),
                 text(headers, TRACE_HEADER).orElse(null),
                 text(headers, SENDER_ID).orElse(SqsQueue.ACCOUNT),
-                text(headers, SENT_MILLIS).map(Longs::tryParse).orElse(record.timestampMillis()));
+                number(headers, SENT_MILLIS).orElse(record.timestampMillis()));
+    }
+
+    private static Optional<String> idBeforeDeadLetter(Map<String, byte[]> headers) {
+        Optional<Long> topicId = number(headers, TOPIC_ID);
+        Optional<Long> partition = number(headers, DEAD_LETTER_PREFIX + "errors.partition");
+        Optional<Long> offset = number(headers, DEAD_LETTER_PREFIX + "errors.offset");
+        return topicId.isPresent() && partition.isPresent() && offset.isPresent()
+                ? Optional.of(idAt(topicId.get(), partition.get().intValue(), offset.get()))
+                : Optional.empty();
     }
 
     /** Returns the queue that a dead letter came from, or empty for any other record. */
@@ -126,6 +143,10 @@ final class MessageCodec {
         return Optional.ofNullable(headers.get(name))
                 .filter(value -> value.length > 0)
                 .flatMap(MessageText::decode);
+    }
+
+    private static Optional<Long> number(Map<String, byte[]> headers, String name) {
+        return text(headers, name).map(Longs::tryParse);
     }
 
     private static byte[] bytesOf(@Nullable Bytes bytes) {

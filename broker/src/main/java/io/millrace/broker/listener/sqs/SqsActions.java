@@ -19,6 +19,7 @@ final class SqsActions {
         all.addAll(new QueueLookupActions(apis.admin(), queues).actions());
 
         // Messages
+        all.addAll(new SendActions(apis, queues).actions());
         all.add(new ReceiveAction(apis.queues().shares(), queues).action());
         all.addAll(new SettleActions(apis.queues().shares(), queues, apis.errors()).actions());
 

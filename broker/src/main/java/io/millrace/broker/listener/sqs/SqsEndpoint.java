@@ -12,8 +12,10 @@ import akka.http.javadsl.model.headers.RawHeader;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.google.common.base.Suppliers;
 import io.millrace.requests.Apis;
+import io.millrace.requests.metrics.SqsMeters;
 import io.millrace.requests.request.RequestContext;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -34,10 +36,12 @@ public final class SqsEndpoint {
 
     private final Apis apis;
     private final boolean allowsChanges;
+    private final SqsMeters meters;
     private final Supplier<Map<String, SqsAction<?>>> actions;
 
     /** @param allowsChanges false if {@code http.read-only} is on */
-    public SqsEndpoint(Apis apis, boolean allowsChanges) {
+    public SqsEndpoint(Apis apis, boolean allowsChanges, SqsMeters meters) {
+        this.meters = meters;
         this.apis = apis;
         this.allowsChanges = allowsChanges;
         this.actions = Suppliers.<Map<String, SqsAction<?>>>memoize(() -> SqsActions.byName(apis))::get;
@@ -47,6 +51,22 @@ public final class SqsEndpoint {
     public static boolean matches(HttpRequest request) {
         return request.method().equals(HttpMethods.POST)
                 && request.getHeader(TARGET_HEADER).isPresent();
+    }
+
+    /** Returns whether a request may wait for messages, like a fetch. */
+    public static boolean mayWait(HttpRequest request) {
+        return matches(request) && targetOf(request).equals("ReceiveMessage");
+    }
+
+    /** Returns the error for a request of SQS's older query protocol, in its XML, or empty for any other request. */
+    public static Optional<HttpResponse> refuseQueryProtocol(HttpRequest request) {
+        if (matches(request) || !SqsCredentials.isSigned(request)) {
+            return Optional.empty();
+        }
+        String xml = "<ErrorResponse><Error><Type>Sender</Type><Code>" + SqsError.UNSUPPORTED_OPERATION.code()
+                + "</Code><Message>Millrace supports only the JSON protocol of SQS, but this client uses the older"
+                + " query protocol. Upgrade to an AWS SDK from 2024 or later.</Message></Error></ErrorResponse>";
+        return Optional.of(HttpResponse.create().withStatus(400).withEntity(ContentTypes.TEXT_XML_UTF8, xml));
     }
 
     /**
@@ -59,18 +79,30 @@ public final class SqsEndpoint {
             HttpRequest request, RequestContext caller, BooleanSupplier isDisconnected) {
         SqsCall call = new SqsCall(
                 caller, baseUrl(request), isDisconnected, apis.responseMemory().open(caller));
-        byte[] body = ((HttpEntity.Strict) request.entity()).getData().toArray();
-        return CompletableFuture.completedFuture(request)
-                .thenCompose(received -> actionOf(received).run(body, call))
+        byte[] body = ((HttpEntity.Strict) request.entity()).getData().toArrayUnsafe();
+        String target = targetOf(request);
+        long startNanos = System.nanoTime();
+        return CompletableFuture.completedFuture(target)
+                .thenCompose(name -> actionOf(name).run(body, call))
                 .thenApply(result -> response(200, result))
                 .exceptionally(thrown -> errorResponse(SqsException.of(thrown, apis.errors())))
-                .whenComplete((response, thrown) -> call.memory().close());
+                .whenComplete((response, thrown) -> {
+                    call.memory().close();
+                    meters.recordRequest(
+                            actions.get().containsKey(target) ? target : SqsMeters.UNSUPPORTED,
+                            System.nanoTime() - startNanos,
+                            thrown != null || response.status().isFailure());
+                });
     }
 
-    private SqsAction<?> actionOf(HttpRequest request) {
+    /** Returns the name of the action. The target of another service keeps its prefix, so no action has that name. */
+    private static String targetOf(HttpRequest request) {
         String target = request.getHeader(TARGET_HEADER).map(HttpHeader::value).orElse("");
-        SqsAction<?> action =
-                target.startsWith(TARGET_PREFIX) ? actions.get().get(target.substring(TARGET_PREFIX.length())) : null;
+        return target.startsWith(TARGET_PREFIX) ? target.substring(TARGET_PREFIX.length()) : target;
+    }
+
+    private SqsAction<?> actionOf(String target) {
+        SqsAction<?> action = actions.get().get(target);
         if (action == null) {
             throw SqsError.UNSUPPORTED_OPERATION.exception("Millrace does not support the action '" + target
                     + "'. It supports these actions of SQS: "
@@ -103,7 +135,7 @@ public final class SqsEndpoint {
                     case 408, 503, 504 -> SqsError.SERVICE_UNAVAILABLE;
                     default -> status < 500 ? SqsError.INVALID_PARAMETER_VALUE : SqsError.INTERNAL_FAILURE;
                 };
-        return errorResponse(error.exception(message));
+        return errorResponse(error.exception(status == 401 ? message + ". " + SqsCredentials.HINT : message));
     }
 
     private static HttpResponse errorResponse(SqsException failure) {

@@ -60,6 +60,11 @@ record SqsQueue(String name, long topicId, int partitions, Map<String, String> s
         return Boolean.parseBoolean(settings.get(CONTENT_DEDUPLICATION));
     }
 
+    /** Returns whether the topic deduplicates by {@code MessageDeduplicationId}. */
+    boolean deduplicates() {
+        return MessageCodec.DEDUPLICATION_ID.equals(settings.get("deduplication.header"));
+    }
+
     private int number(String setting, int byDefault) {
         String value = settings.get(setting);
         return value == null ? byDefault : Integer.parseInt(value);

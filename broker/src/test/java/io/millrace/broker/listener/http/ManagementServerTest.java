@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
+import akka.util.ByteString;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.common.memory.MemoryPool;
 import io.millrace.common.net.ClientText;
@@ -35,6 +36,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import javax.net.SocketFactory;
@@ -90,10 +93,19 @@ class ManagementServerTest {
             ReceiveMemoryPool pool,
             RequestBudget requests,
             CompletableFuture<HttpResponse> response) {
+        return newServer(limits, pool, requests, response, (request, caller, isDisconnected) -> response);
+    }
+
+    private static ManagementServer newServer(
+            ManagementServer.Limits limits,
+            ReceiveMemoryPool pool,
+            RequestBudget requests,
+            CompletableFuture<HttpResponse> response,
+            ManagementServer.SqsRoute sqs) {
         return new ManagementServer(
                 KIT.system(),
                 request -> response,
-                (request, caller, isDisconnected) -> response,
+                sqs,
                 new HostFilter(SETTINGS),
                 Authenticator.DISABLED,
                 new BrowserSessions("test", () -> 0),
@@ -172,6 +184,79 @@ class ManagementServerTest {
     void originMustBeThisPortOrAnAllowedHost(String origin, int expected) throws IOException {
         assertThat(status(PORT, get("/metrics", "localhost:9192\r\nOrigin: " + origin)))
                 .isEqualTo(expected);
+    }
+
+    private static String longPoll(String host) {
+        return "POST /any HTTP/1.1\r\nHost: " + host
+                + "\r\nX-Amz-Target: AmazonSQS.ReceiveMessage\r\nContent-Length: 2\r\n\r\n{}";
+    }
+
+    /** Returns a server whose SQS calls never end. It collects their signals of a disconnect. */
+    private static ManagementServer withWaitingPolls(
+            int connectionsMax, RequestBudget requests, List<BooleanSupplier> polls) {
+        return newServer(
+                new ManagementServer.Limits(connectionsMax, LONG, LONG),
+                new ReceiveMemoryPool(1 << 20),
+                requests,
+                CompletableFuture.completedFuture(HttpResponse.create()),
+                (request, caller, isDisconnected) -> {
+                    polls.add(isDisconnected);
+                    return new CompletableFuture<>();
+                });
+    }
+
+    @Test
+    void sqsClientMayUseAnyHostButAWebPageMayNot() throws IOException {
+        assertThat(status(PORT, longPoll("balancer.example"))).isEqualTo(200);
+        assertThat(status(PORT, longPoll("evil.example\r\nOrigin: http://evil.example")))
+                .isEqualTo(403);
+        assertThat(status(PORT, longPoll("localhost\r\nExpect: 100-continue").replace("{}", "")))
+                .isEqualTo(100);
+    }
+
+    @Test
+    void longPollsLeaveConnectionsAndMemoryForOtherRequests() throws IOException {
+        RequestBudget requests = new RequestBudget(new MemoryPool("in_flight_bytes", 64 << 20));
+        List<BooleanSupplier> polls = new CopyOnWriteArrayList<>();
+        int port = bind(withWaitingPolls(400, requests, polls), Optional.empty());
+        List<Socket> clients = new ArrayList<>();
+        try {
+            for (int batch = 1; batch <= 8; batch++) { // Each batch fits into the backlog of the port.
+                while (clients.size() < 50 * batch) {
+                    clients.add(send(port, longPoll("localhost")));
+                }
+                Await.until("the polls wait", () -> polls.size() == clients.size());
+            }
+            assertThat(polls).noneMatch(BooleanSupplier::getAsBoolean);
+            assertThat(requests.smallUsage().used()).isZero();
+            assertThat(requests.waitingUsage().used()).isPositive();
+
+            for (String path : List.of("/ready", "/metrics", "/console/app.js")) {
+                assertThat(status(port, get(path, "localhost"))).as(path).isEqualTo(200);
+            }
+            assertThat(polls).as("the oldest poll was replaced").anyMatch(BooleanSupplier::getAsBoolean);
+        } finally {
+            for (Socket client : clients) {
+                client.close();
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void longPollSeesThatItsClientHasDisconnected(boolean secure, @TempDir Path directory) throws IOException {
+        try (BrokerTls tls = new TlsFixture(directory).open()) {
+            List<BooleanSupplier> polls = new CopyOnWriteArrayList<>();
+            var server = withWaitingPolls(100, new RequestBudget(new MemoryPool("in_flight_bytes", 1 << 20)), polls);
+            int port = bind(server, secure ? Optional.of(tls) : Optional.empty());
+            SocketFactory sockets = secure ? tls.peerSocketFactory() : SocketFactory.getDefault();
+            try (Socket client = sockets.createSocket(InetAddress.getLoopbackAddress(), port)) {
+                client.getOutputStream().write(longPoll("localhost").getBytes(StandardCharsets.UTF_8));
+                Await.until("the poll waits", () -> !polls.isEmpty());
+                assertThat(polls.get(0).getAsBoolean()).isFalse();
+            }
+            Await.until("the poll sees the disconnect", () -> polls.get(0).getAsBoolean());
+        }
     }
 
     @Test
@@ -405,6 +490,17 @@ class ManagementServerTest {
                 assertThat(status(PORT, request)).as(name + unit).isIn(200, 400);
             }
         }
+    }
+
+    @Test
+    void pipelinedRequestsDoNotOverflowTheStack() {
+        byte[] requests = "GET / HTTP/1.1\r\n\r\n".repeat(5_000).getBytes(StandardCharsets.UTF_8);
+
+        List<ByteString> pieces = new RequestNormalizer(48).normalize(ByteString.fromArray(requests));
+
+        assertThat(pieces).allMatch(piece -> piece.size() < 1_000);
+        assertThat(pieces.stream().reduce(ByteString::concat).orElseThrow().toArray())
+                .isEqualTo(requests);
     }
 
     @Test

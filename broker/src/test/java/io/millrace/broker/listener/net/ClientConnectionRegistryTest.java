@@ -277,7 +277,7 @@ class ClientConnectionRegistryTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"20000, 30, 17862", "20000, 3000, 8952", "20000, 9000, 5000", "1024, 30, 256", "1048576, 5000, 983912"})
+    @CsvSource({"20000, 30, 17124", "20000, 3000, 8214", "20000, 9000, 5000", "1024, 30, 256", "1048576, 5000, 988008"})
     void clientPortGetsTheDescriptorsThatTheLogsLeave(long total, int replicas, long expected) {
         assertThat(ConnectionLimits.clientDescriptors(total, replicas)).isEqualTo(expected);
     }

@@ -2,7 +2,10 @@ package io.millrace.broker.listener.sqs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import software.amazon.awssdk.services.sqs.model.QueueDoesNotExistException;
@@ -46,6 +49,19 @@ class SqsEndpointTest extends SqsTestBase {
     void unsupportedActionNamesTheSupportedOnes() {
         assertThat(assertFails("AWS.SimpleQueueService.UnsupportedOperation", () -> sqs.addPermission(request -> {})))
                 .hasMessageContainingAll("AddPermission", "GetQueueUrl");
+    }
+
+    @Test
+    void queryProtocolGetsAnErrorInItsOwnFormat() throws Exception {
+        HttpRequest request = HttpRequest.newBuilder(broker.httpUri("/"))
+                .header("Authorization", "AWS4-HMAC-SHA256 Credential=any/20270101/r/sqs/aws4_request, Signature=0")
+                .POST(HttpRequest.BodyPublishers.ofString("Action=ListQueues"))
+                .build();
+
+        var response = broker.httpClient(Optional.empty()).send(request, HttpResponse.BodyHandlers.ofString());
+
+        assertThat(response.statusCode()).isEqualTo(400);
+        assertThat(response.body()).startsWith("<ErrorResponse>").contains("only the JSON protocol");
     }
 
     @Test

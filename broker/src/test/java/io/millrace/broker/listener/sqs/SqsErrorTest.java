@@ -2,6 +2,9 @@ package io.millrace.broker.listener.sqs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.errors.ClusterError;
+import io.millrace.errors.RequestError;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -12,5 +15,17 @@ class SqsErrorTest {
     void temporaryRefusalHasAStatusThatACeleryWorkerSurvives(int refusal) {
         assertThat(SqsEndpoint.refusal(refusal, "Try again.").status().intValue())
                 .isIn(408, 500, 502, 503, 504);
+    }
+
+    @Test
+    void temporaryErrorsGetTypesThatSdksRetry() {
+        assertThat(SqsError.of(new RequestError.Overloaded("full", 1).describe()))
+                .isEqualTo(SqsError.REQUEST_THROTTLED);
+        assertThat(SqsError.of(ClusterError.BrokerNotReady.ROLE_CHANGING.describe())
+                        .status())
+                .isEqualTo(503);
+        assertThat(SqsError.of(new RequestError.InvalidRequest("a", "b").describe())
+                        .isSenderFault())
+                .isTrue();
     }
 }

@@ -1,0 +1,162 @@
+package io.millrace.broker.listener.sqs;
+
+import static io.millrace.broker.listener.sqs.SqsTestBase.assertFails;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.http.javadsl.model.HttpRequest;
+import akka.http.javadsl.model.headers.RawHeader;
+import io.millrace.broker.TestBroker;
+import io.millrace.protocol.v1.AclBinding;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.AlterQuotaRequest;
+import io.millrace.protocol.v1.CreateAclsRequest;
+import io.millrace.protocol.v1.CreateTopicRequest;
+import io.millrace.protocol.v1.CreateUserRequest;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
+import io.millrace.testing.Await;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+import javax.net.ssl.TrustManager;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.AwsCredentials;
+import software.amazon.awssdk.auth.credentials.AwsSessionCredentials;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.http.apache5.Apache5HttpClient;
+import software.amazon.awssdk.services.sqs.SqsClient;
+
+/** Tests authentication, ACLs, the audit log and quotas with the AWS SDK on a secure broker. */
+@Tag("slow")
+class SqsSecurityTest {
+    private static final String PASSWORD = "a long: pass/word";
+
+    private static TestBroker broker;
+    private static SecurityServiceGrpc.SecurityServiceBlockingStub security;
+    private static Path auditFile;
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws Exception {
+        auditFile = directory.resolve("audit.log");
+        broker = TestBroker.startSecure(directory, Map.of("millrace.security.audit-file", auditFile.toString()));
+        var channel = broker.newChannel(
+                Optional.of(TestBroker.basic(TestBroker.ADMIN, TestBroker.ADMIN_PASSWORD)), Optional.empty());
+        for (String topic : List.of("open", "visible", "secret")) {
+            var unused = AdminServiceGrpc.newBlockingStub(channel)
+                    .createTopic(CreateTopicRequest.newBuilder()
+                            .setName(topic)
+                            .setPartitions(1)
+                            .setReplicationFactor(1)
+                            .build());
+        }
+        security = SecurityServiceGrpc.newBlockingStub(channel);
+        var user = security.createUser(CreateUserRequest.newBuilder()
+                .setName("alice")
+                .setPassword(PASSWORD)
+                .build());
+        var acls = security.createAcls(CreateAclsRequest.newBuilder()
+                .addAcls(allow(AclBinding.Operation.WRITE, "open"))
+                .addAcls(allow(AclBinding.Operation.DESCRIBE, "visible"))
+                .build());
+    }
+
+    @AfterAll
+    static void stop() {
+        broker.close();
+    }
+
+    private static AclBinding.Builder allow(AclBinding.Operation operation, String topic) {
+        return AclBinding.newBuilder()
+                .setPrincipal("User:alice")
+                .setHost("*")
+                .setOperation(operation)
+                .setResourceType(AclBinding.ResourceType.TOPIC)
+                .setResourceName(topic);
+    }
+
+    private static SqsClient client(AwsCredentials credentials) throws IOException {
+        TrustManager[] trust = {broker.trustManager()};
+        return SqsTestBase.clientOf(broker)
+                .credentialsProvider(StaticCredentialsProvider.create(credentials))
+                .httpClientBuilder(Apache5HttpClient.builder().tlsTrustManagersProvider(() -> trust))
+                .build();
+    }
+
+    private static SqsClient alice() throws IOException {
+        return client(AwsSessionCredentials.create("alice", "ignored", PASSWORD));
+    }
+
+    @Test
+    void sessionTokenMustBeThePassword() throws IOException {
+        for (AwsCredentials wrong : List.of(
+                AwsBasicCredentials.create("alice", PASSWORD),
+                AwsSessionCredentials.create("alice", PASSWORD, "wrong"))) {
+            try (SqsClient sqs = client(wrong)) {
+                assertThat(assertFails("InvalidClientTokenId", sqs::listQueues))
+                        .hasMessageContaining("AWS_SESSION_TOKEN");
+            }
+        }
+    }
+
+    @Test
+    void sessionTokenMayBeAnOAuthToken() {
+        HttpRequest request = HttpRequest.POST("/")
+                .addHeader(RawHeader.create(
+                        "Authorization", "AWS4-HMAC-SHA256 Credential=any/20270101/r/sqs/aws4_request"))
+                .addHeader(RawHeader.create("X-Amz-Security-Token", "eyJhbGc.eyJzdWI.c2ln-_"));
+
+        assertThat(SqsCredentials.authorization(request)).isEqualTo("Bearer eyJhbGc.eyJzdWI.c2ln-_");
+    }
+
+    @Test
+    void aclsDecideWhatACallerSeesAndSends() throws IOException {
+        try (SqsClient sqs = alice()) {
+            assertThat(sqs.listQueues().queueUrls())
+                    .containsExactly(
+                            broker.httpUri("/000000000000/open").toString(),
+                            broker.httpUri("/000000000000/visible").toString());
+            for (String hidden : List.of("secret", "missing")) {
+                assertFails("AccessDenied", () -> sqs.getQueueUrl(request -> request.queueName(hidden)));
+            }
+            for (int delay : List.of(0, 60)) {
+                assertFails(
+                        "AccessDenied",
+                        () -> sqs.sendMessageBatch(request -> request.queueUrl("visible")
+                                .entries(entry -> entry.id("a").messageBody("x").delaySeconds(delay))));
+            }
+        }
+        Await.untilAsserted(() -> assertThat(Files.readAllLines(auditFile))
+                .anyMatch(line -> Stream.of("authorization", "User:alice", "WRITE", "visible")
+                        .allMatch(line::contains)));
+        assertThat(Files.readString(auditFile)).doesNotContain(PASSWORD);
+    }
+
+    @Test
+    void produceQuotaThrottlesSends() throws IOException {
+        var unused = security.alterQuota(AlterQuotaRequest.newBuilder()
+                .setPrincipal("User:alice")
+                .setProduceBytesPerSecond(1)
+                .build());
+        try (SqsClient sqs = alice()) {
+            // The first message causes a debt of more than a day.
+            assertFails("RequestThrottled", () -> {
+                for (int i = 0; i < 2; i++) {
+                    sqs.sendMessage(request -> request.queueUrl("open").messageBody("x".repeat(100_000)));
+                }
+            });
+        } finally {
+            unused = security.alterQuota(AlterQuotaRequest.newBuilder()
+                    .setPrincipal("User:alice")
+                    .setProduceBytesPerSecond(0)
+                    .build());
+        }
+    }
+}
