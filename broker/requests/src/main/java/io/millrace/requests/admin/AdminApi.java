@@ -63,6 +63,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -599,11 +600,11 @@ public final class AdminApi {
      * @param after only greater names are returned
      */
     public CompletionStage<List<String>> listTopicNames(
-            String prefix, String after, int namesMax, RequestContext context) {
+            Predicate<String> selected, String after, int namesMax, RequestContext context) {
         return metadataReader
                 .read(timeout(context).toMillis())
                 .thenApply(current -> topics.metadata().topics().keySet().stream()
-                        .filter(name -> name.startsWith(prefix) && name.compareTo(after) > 0)
+                        .filter(name -> selected.test(name) && name.compareTo(after) > 0)
                         .filter(name -> !TopicName.isInternal(name))
                         .filter(access.visibleTopics(context))
                         .sorted()
@@ -679,6 +680,11 @@ public final class AdminApi {
 
     private Duration timeout(RequestContext context) {
         return Duration.ofMillis(timeouts.timeoutMillis(context, TIMEOUT));
+    }
+
+    /** Returns the highest {@code max.message.bytes} that a topic may have. */
+    public int messageBytesMax() {
+        return settings.get().topicMessageBytesMax();
     }
 
     /** Returns how many changes of topics one request should start at once. It leaves room for the caller's others. */

@@ -2,15 +2,21 @@ package io.millrace.requests.share;
 
 import io.millrace.requests.group.GroupApi;
 import io.millrace.requests.scheduler.SchedulerApi;
+import java.util.concurrent.Executor;
 
-/** The operations of work queues, as the listeners see them. Thread-safe. */
+/**
+ * The operations of work queues, as the listeners see them. Thread-safe.
+ *
+ * @param executor for a listener that starts an operation when another completes, which can be on a router's thread
+ */
 public record QueueApis(
         ShareApi shares,
         ReceiveApi streams,
         ShareAdminApi admin,
         ShareOffsetsApi offsets,
         DeadLetterApi deadLetters,
-        ShareBackupApi backups) {
+        ShareBackupApi backups,
+        Executor executor) {
     public static QueueApis create(ShareBackend backend, GroupApi groups, SchedulerApi scheduler) {
         ShareApi shares = new ShareApi(backend);
         return new QueueApis(
@@ -19,6 +25,7 @@ public record QueueApis(
                 new ShareAdminApi(backend),
                 new ShareOffsetsApi(backend, groups, scheduler),
                 new DeadLetterApi(backend),
-                new ShareBackupApi(backend));
+                new ShareBackupApi(backend),
+                backend.executor());
     }
 }

@@ -106,13 +106,33 @@ public final class ShareAdminApi {
      */
     public CompletionStage<AlterShareGroupResponse> alterShareGroup(
             AlterShareGroupRequest request, RequestContext caller) {
+        return alterIf(Map.of(), request, caller);
+    }
+
+    /** Fails where {@link #alterShareGroup} would refuse the caller or a value, but changes nothing. */
+    public CompletionStage<Void> checkAlter(AlterShareGroupRequest request, RequestContext caller) {
+        backend.requireGroup(caller, Operation.ALTER_CONFIGS, request.getGroup());
+        Map<String, String> changes = ShareSettings.CATALOG.canonical(request.getSettingsMap());
+        return checkChange(request.getGroup(), changes, request.getResetList(), caller);
+    }
+
+    /**
+     * Like {@link #alterShareGroup}, but changes nothing unless settings have the expected values. The response shows
+     * the settings in both cases. Expected values need feature level 6, because an older coordinator ignores them.
+     */
+    public CompletionStage<AlterShareGroupResponse> alterIf(
+            Map<String, String> expected, AlterShareGroupRequest request, RequestContext caller) {
         String group = request.getGroup();
-        Map<String, ?> details = Map.of("settings", request.getSettingsMap(), "reset", request.getResetList());
+        ShareCommand.Builder command = command(group);
+        command.getAlterBuilder().putAllOnlyIf(expected);
+        Map<String, ?> details = expected.isEmpty()
+                ? Map.of("settings", request.getSettingsMap(), "reset", request.getResetList())
+                : Map.of("settings", request.getSettingsMap(), "reset", request.getResetList(), "onlyIf", expected);
         return access.change(
                 caller, Operation.ALTER_CONFIGS, Resource.group(group), "alter-share-group", details, () -> {
                     checkName("group", group);
                     return alter(
-                                    command(group),
+                                    command,
                                     request.getSettingsMap(),
                                     request.getResetList(),
                                     request.getMustExist(),
@@ -207,6 +227,7 @@ public final class ShareAdminApi {
     /**
      * Like {@link #deleteShareGroup}, for a caller that has just deleted topics. If the group reads no other topic, its
      * members and leases do not prevent the deletion, even if its coordinator has not learned of those deletions yet.
+     * If it reads another topic, the call fails with {@code GROUP_NOT_EMPTY}.
      *
      * @param deletedTopicIds topics whose deletion the controller has confirmed
      */

@@ -47,7 +47,7 @@ final class QueueLookupActions {
                 "MaxResults", Objects.requireNonNullElse(request.maxResults(), PAGE_SIZE_MAX), 1, PAGE_SIZE_MAX);
         String prefix = Objects.requireNonNullElse(request.queueNamePrefix(), "");
         String after = Objects.requireNonNullElse(request.nextToken(), "");
-        return admin.listTopicNames(prefix, after, pageSize + 1, call.caller())
+        return admin.listTopicNames(name -> name.startsWith(prefix), after, pageSize + 1, call.caller())
                 .thenApply(names -> new ListQueuesResponse(
                         names.stream().limit(pageSize).map(call::queueUrl).toList(),
                         names.size() > pageSize ? names.get(pageSize - 1) : null));

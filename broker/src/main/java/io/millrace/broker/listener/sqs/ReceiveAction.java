@@ -26,9 +26,6 @@ final class ReceiveAction {
     /** The limit for the records of a response. The first record may exceed it. */
     private static final int RESPONSE_BYTES_MAX = 1 << 20;
 
-    private static final Map<String, String> STANDARD_GROUP = Map.of("defaults", "sqs");
-    private static final Map<String, String> FIFO_GROUP = Map.of("defaults", "sqs", "ordering", "key");
-
     /**
      * {@code ReceiveRequestAttemptId} is ignored.
      *
@@ -96,7 +93,7 @@ final class ReceiveAction {
                 visibilityTimeout == null
                         ? OptionalInt.empty()
                         : OptionalInt.of(SettleActions.leaseMillis(visibilityTimeout)),
-                queue.isFifo() ? FIFO_GROUP : STANDARD_GROUP);
+                QueueGroups.defaults(queue.name()));
     }
 
     private static Received toReceived(

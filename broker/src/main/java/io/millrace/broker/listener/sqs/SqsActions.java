@@ -17,6 +17,10 @@ final class SqsActions {
 
         // Queues
         all.addAll(new QueueLookupActions(apis.admin(), queues).actions());
+        QueueGroups groups = new QueueGroups(apis.queues(), queues);
+        all.addAll(new QueueLifecycleActions(apis, queues, groups).actions());
+        all.addAll(new QueueAttributeActions(apis, queues, groups).actions());
+        all.addAll(new QueueTagActions(apis.admin(), queues, groups).actions());
 
         // Messages
         all.add(new ReceiveAction(apis.queues().shares(), queues).action());

@@ -311,8 +311,11 @@ final class ShareGroup {
     }
 
     ShareReply alter(ShareCommand.Alter alter, int brokerId) {
-        adoptIfWithoutConsumer();
         Map<String, String> before = state.settings().values();
+        if (!before.entrySet().containsAll(alter.getOnlyIfMap().entrySet())) {
+            return describe(brokerId);
+        }
+        adoptIfWithoutConsumer();
         StoredShareGroup.Builder header = state.header().toBuilder();
         alter.getResetList().forEach(header::removeOverrides);
         header.clearUnusedSinceMillis().clearLeftByDelete().putAllOverrides(new TreeMap<>(alter.getChangesMap()));
@@ -525,7 +528,8 @@ final class ShareGroup {
                 .setGroup(state.name)
                 .setMembers(members.size())
                 .setPaused(isPaused())
-                .setPausedByOperator(state.settings().paused());
+                .setPausedByOperator(state.settings().paused())
+                .setDeadLetterTopic(state.settings().deadLetterTopic());
     }
 
     ShareReply describe(int brokerId) {

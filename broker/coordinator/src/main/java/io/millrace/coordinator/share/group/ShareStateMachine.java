@@ -441,6 +441,9 @@ public final class ShareStateMachine
                 .map(PartitionKey::topicId)
                 .anyMatch(id ->
                         !isDeleted.test(id) && !command.getDeletedTopicIdsList().contains(id));
+        if (hasTopics && command.getDeletedTopicIdsCount() > 0) {
+            return rejected(new GroupError.GroupNotEmpty(group.state.name, group.consumerCount()));
+        }
         return hasTopics ? delete(group) : remove(group);
     }
 

@@ -1,5 +1,6 @@
 package io.millrace.coordinator.share.protocol;
 
+import static io.millrace.controller.setting.TextType.longs;
 import static io.millrace.controller.setting.TextType.oneOf;
 import static io.millrace.controller.setting.TextType.wholeNumbers;
 
@@ -254,6 +255,12 @@ public record ShareSettings(
             FLAG,
             "false",
             "Whether deliveries are stopped. Consumers can still settle and renew leases. Needs feature level 6.");
+    private static final Setting<Long> SQS_CREATED = define(
+            "sqs.created.seconds",
+            null,
+            longs(0, Long.MAX_VALUE),
+            "0",
+            "Which SQS queue the settings belong to: the same setting of its topic. The SQS listener sets it.");
 
     /** Must come after the definitions. */
     public static final SettingCatalog CATALOG = new SettingCatalog("share group", DEFINED);
@@ -283,6 +290,8 @@ public record ShareSettings(
             "true"::equals,
             DEAD_LETTER_HEADERS.name(),
             "true"::equals,
+            SQS_CREATED.name(),
+            seconds -> !seconds.equals("0"),
             DEFAULTS.name(),
             "sqs"::equals,
             RETRIES.name(),

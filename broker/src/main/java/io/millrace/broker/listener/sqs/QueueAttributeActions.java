@@ -1,0 +1,194 @@
+package io.millrace.broker.listener.sqs;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.AlterTopicRequest;
+import io.millrace.protocol.v1.DescribeTopicRequest;
+import io.millrace.protocol.v1.ListScheduledMessagesRequest;
+import io.millrace.protocol.v1.ListScheduledMessagesResponse;
+import io.millrace.protocol.v1.ListShareGroupsRequest;
+import io.millrace.protocol.v1.ShareGroupDescription;
+import io.millrace.protocol.v1.ShareGroupPartition;
+import io.millrace.protocol.v1.ShareGroupSummary;
+import io.millrace.requests.Apis;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** The actions GetQueueAttributes, SetQueueAttributes and ListDeadLetterSourceQueues. */
+final class QueueAttributeActions {
+    private static final int PAGE_SIZE_MAX = 1_000;
+
+    private static final Set<String> FROM_GROUP = Set.of(
+            QueueAttributes.VISIBILITY_TIMEOUT,
+            QueueAttributes.REDRIVE_POLICY,
+            QueueAttributes.VISIBLE,
+            QueueAttributes.NOT_VISIBLE);
+
+    record GetQueueAttributesRequest(@Nullable String queueUrl, List<String> attributeNames) {}
+
+    record GetQueueAttributesResponse(@JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, String> attributes) {}
+
+    record SetQueueAttributesRequest(@Nullable String queueUrl, Map<String, String> attributes) {}
+
+    record ListSourcesRequest(@Nullable String queueUrl, @Nullable Integer maxResults, @Nullable String nextToken) {}
+
+    record ListSourcesResponse(@JsonProperty("queueUrls") List<String> queueUrls, @Nullable String nextToken) {}
+
+    private final Apis apis;
+    private final QueueResolver queues;
+    private final QueueGroups groups;
+
+    QueueAttributeActions(Apis apis, QueueResolver queues, QueueGroups groups) {
+        this.apis = apis;
+        this.queues = queues;
+        this.groups = groups;
+    }
+
+    List<SqsAction<?>> actions() {
+        return List.of(
+                SqsAction.query("GetQueueAttributes", GetQueueAttributesRequest.class, this::getQueueAttributes),
+                SqsAction.change("SetQueueAttributes", SetQueueAttributesRequest.class, this::setQueueAttributes),
+                SqsAction.query("ListDeadLetterSourceQueues", ListSourcesRequest.class, this::listSources));
+    }
+
+    /** Asks the coordinators only for the attributes that need them, so a sender needs no right on the group. */
+    private CompletionStage<GetQueueAttributesResponse> getQueueAttributes(
+            GetQueueAttributesRequest request, SqsCall call) {
+        Set<String> names = new HashSet<>();
+        for (String name : request.attributeNames()) {
+            if (!name.equals("All") && !QueueAttributes.NAMES.contains(name)) {
+                throw SqsError.INVALID_ATTRIBUTE_NAME.exception("The attribute '" + name + "' is unknown.");
+            }
+            names.addAll(name.equals("All") ? QueueAttributes.NAMES : Set.of(name));
+        }
+        Executor executor = groups.executorOfCall();
+        return queues.byUrl(request.queueUrl(), call)
+                .thenComposeAsync(
+                        queue -> Collections.disjoint(names, FROM_GROUP)
+                                ? read(names, queue, ShareGroupDescription.getDefaultInstance(), call)
+                                : groups.describe(queue.name(), call)
+                                        .thenComposeAsync(group -> read(names, queue, group, call), executor),
+                        executor);
+    }
+
+    private CompletionStage<GetQueueAttributesResponse> read(
+            Set<String> names, SqsQueue queue, ShareGroupDescription group, SqsCall call) {
+        List<ShareGroupPartition> started = group.getPartitionsList().stream()
+                .filter(partition -> partition.getTopic().equals(queue.name()))
+                .toList();
+        long backlog =
+                started.stream().mapToLong(ShareGroupPartition::getBacklog).sum();
+        long notVisible = started.stream()
+                .mapToLong(it -> it.getLeased() + it.getDelayed())
+                .sum();
+        CompletionStage<Long> unstarted = names.contains(QueueAttributes.VISIBLE) && started.size() < queue.partitions()
+                ? countOutside(started, queue, call)
+                : CompletableFuture.completedFuture(0L);
+        CompletionStage<Long> delayed = names.contains(QueueAttributes.DELAYED)
+                ? countDelayed(queue, call)
+                : CompletableFuture.completedFuture(0L);
+        return unstarted.thenCombine(delayed, (unstartedCount, delayedCount) -> {
+            Map<String, String> all = new TreeMap<>(QueueAttributes.of(queue, group.getSettingsMap()));
+            all.put(QueueAttributes.VISIBLE, String.valueOf(Math.max(0, backlog - notVisible) + unstartedCount));
+            all.put(QueueAttributes.NOT_VISIBLE, String.valueOf(notVisible));
+            all.put(QueueAttributes.DELAYED, String.valueOf(delayedCount));
+            all.keySet().retainAll(names);
+            return new GetQueueAttributesResponse(all);
+        });
+    }
+
+    /** Returns the number of offsets in the partitions that the group has not started to read. */
+    private CompletionStage<Long> countOutside(List<ShareGroupPartition> started, SqsQueue queue, SqsCall call) {
+        Set<Integer> counted =
+                started.stream().map(ShareGroupPartition::getPartition).collect(Collectors.toSet());
+        return apis.admin()
+                .describeTopic(
+                        DescribeTopicRequest.newBuilder().setName(queue.name()).build(), call.caller())
+                .thenApply(topic -> topic.getPartitionsList().stream()
+                        .filter(partition -> !counted.contains(partition.getPartition()))
+                        .mapToLong(partition -> partition.getHighWatermark() - partition.getLogStartOffset())
+                        .sum());
+    }
+
+    private CompletionStage<Long> countDelayed(SqsQueue queue, SqsCall call) {
+        var request =
+                ListScheduledMessagesRequest.newBuilder().setTopic(queue.name()).setPageSize(1);
+        return apis.scheduler()
+                .listScheduledMessages(request.build(), call.caller())
+                .thenApply(ListScheduledMessagesResponse::getTotal);
+    }
+
+    /** Changes the group, and then the topic. A request that is invalid or denied changes neither. */
+    private CompletionStage<?> setQueueAttributes(SetQueueAttributesRequest request, SqsCall call) {
+        String name = QueueResolver.nameOf(request.queueUrl());
+        if (request.attributes().isEmpty()) {
+            throw SqsError.MISSING_PARAMETER.exception("The request must contain the parameter Attributes.");
+        }
+        QueueAttributes attributes = new QueueAttributes(name, request.attributes());
+        apis.access().require(call.caller(), Operation.ALTER_CONFIGS, Resource.topic(name));
+        var change = AlterTopicRequest.newBuilder()
+                .setName(name)
+                .setLeaderWaitMillis(0)
+                .putAllSettings(attributes.topicSettings())
+                .putSettings(SqsQueue.MODIFIED_SECONDS, String.valueOf(System.currentTimeMillis() / 1000));
+        Executor executor = groups.executorOfCall();
+        return queues.byName(name, call)
+                .thenComposeAsync(
+                        queue -> attributes.changesGroup()
+                                ? changeGroup(name, attributes, call)
+                                : CompletableFuture.completedFuture(null),
+                        executor)
+                .thenComposeAsync(done -> apis.admin().alterTopic(change.build(), call.caller()), executor)
+                .thenApply(altered -> SqsAction.NO_RESULT);
+    }
+
+    private CompletionStage<Void> changeGroup(String name, QueueAttributes attributes, SqsCall call) {
+        Executor executor = groups.executorOfCall();
+        return groups.checkDeadLetterQueue(attributes, call)
+                .thenComposeAsync(valid -> groups.describe(name, call), executor)
+                .thenComposeAsync(
+                        group -> queues.current(name, call).thenApply(it -> QueueGroups.change(it, group, attributes)),
+                        executor)
+                .thenComposeAsync(change -> apis.queues().admin().alterShareGroup(change, call.caller()), executor)
+                .thenAccept(altered -> {});
+    }
+
+    /** The token is the last name of the previous page. A group without a topic of its name is not a queue. */
+    private CompletionStage<ListSourcesResponse> listSources(ListSourcesRequest request, SqsCall call) {
+        String target = QueueResolver.nameOf(request.queueUrl());
+        int pageSize = SqsParameters.inRange(
+                "MaxResults", Objects.requireNonNullElse(request.maxResults(), PAGE_SIZE_MAX), 1, PAGE_SIZE_MAX);
+        String after = Objects.requireNonNullElse(request.nextToken(), "");
+        Executor executor = groups.executorOfCall();
+        return queues.byName(target, call)
+                .thenComposeAsync(found -> groupsWithTarget(target, call), executor)
+                .thenComposeAsync(
+                        sources -> apis.admin().listTopicNames(sources::contains, after, pageSize + 1, call.caller()),
+                        executor)
+                .thenApply(names -> new ListSourcesResponse(
+                        names.stream().limit(pageSize).map(call::queueUrl).toList(),
+                        names.size() > pageSize ? names.get(pageSize - 1) : null));
+    }
+
+    private CompletionStage<Set<String>> groupsWithTarget(String target, SqsCall call) {
+        return apis.queues()
+                .admin()
+                .listShareGroups(ListShareGroupsRequest.getDefaultInstance(), call.caller())
+                .thenApply(listed -> listed.getGroupsList().stream()
+                        .filter(group -> group.getDeadLetterTopic().equals(target))
+                        .map(ShareGroupSummary::getGroup)
+                        .collect(Collectors.toSet()));
+    }
+}
