@@ -122,7 +122,7 @@ final class LeaseRenewals {
      */
     void onSettling(List<Settlement> settlements, long nowMillis) {
         for (Settlement settlement : settlements) {
-            if (byPosition.isEmpty() || settlement.getAction() == Action.RENEW) {
+            if (byPosition.isEmpty() || continuesRenewals(settlement)) {
                 continue;
             }
             for (long offset : settlement.getOffsetsList()) {
@@ -149,12 +149,17 @@ final class LeaseRenewals {
         for (int i = 0; i < settlements.size(); i++) {
             Settlement settlement = settlements.get(i);
             for (long offset : settlement.getOffsetsList()) {
-                if (settlement.getAction() == Action.RENEW
+                if (continuesRenewals(settlement)
                         && !failed.getOrDefault(i, Set.of()).contains(offset)) {
                     onRenewed(settlement, offset, groupLeaseMillis, nowMillis);
                 }
             }
         }
+    }
+
+    /** A client that names a duration has chosen the deadline, which a renewal by the broker would replace. */
+    private static boolean continuesRenewals(Settlement settlement) {
+        return settlement.getAction() == Action.RENEW && !settlement.hasLeaseMillis();
     }
 
     private void onRenewed(Settlement settlement, long offset, int groupLeaseMillis, long nowMillis) {

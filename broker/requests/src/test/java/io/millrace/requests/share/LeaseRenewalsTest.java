@@ -101,6 +101,19 @@ class LeaseRenewalsTest {
     }
 
     @Test
+    void renewalWithADurationEndsTheRenewalsByTheBroker() {
+        renewals.onSent(delivery(30_000, 1, 0, 1), 0);
+        List<Settlement> chosen = List.of(settlement(Action.RENEW, 1, 0).get(0).toBuilder()
+                .setLeaseMillis(3_600_000)
+                .build());
+
+        renewals.onSettling(chosen, 1);
+        renewals.onSettled(chosen, List.of(), 30_000, 2);
+
+        assertThat(renew(20_000)).containsExactly("1#1");
+    }
+
+    @Test
     void oneBatchOfLimitedSizeIsInFlight() {
         long[] offsets = LongStream.rangeClosed(0, SettlementQueue.OFFSETS_MAX).toArray();
         renewals.onSent(delivery(30_000, 1, offsets), 0);
