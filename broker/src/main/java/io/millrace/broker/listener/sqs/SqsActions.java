@@ -17,8 +17,13 @@ final class SqsActions {
 
         // Queues
         all.addAll(new QueueLookupActions(apis.admin(), queues).actions());
+        QueueGroups groups = new QueueGroups(apis.queues(), queues);
+        all.addAll(new QueueLifecycleActions(apis, queues, groups).actions());
+        all.addAll(new QueueAttributeActions(apis, queues, groups).actions());
+        all.addAll(new QueueTagActions(apis.admin(), queues, groups).actions());
 
         // Messages
+        all.addAll(new SendActions(apis, queues).actions());
         all.add(new ReceiveAction(apis.queues().shares(), queues).action());
         all.addAll(new SettleActions(apis.queues().shares(), queues, apis.errors()).actions());
 
