@@ -40,7 +40,9 @@ class SqsFailoverTest {
             try (SqsClient crashing = sqs(cluster, coordinator);
                     SqsClient other = sqs(cluster, coordinator % 3 + 1);
                     var producer = new KafkaProducer<>(
-                            Map.of("bootstrap.servers", String.join(",", cluster.addresses())), new StringSerializer(), new StringSerializer())) {
+                            Map.of("bootstrap.servers", String.join(",", cluster.addresses())),
+                            new StringSerializer(),
+                            new StringSerializer())) {
                 producer.send(new ProducerRecord<>(JOBS, "deleted")).get();
                 Message deleted = receive(crashing);
                 producer.send(new ProducerRecord<>(JOBS, "released")).get();
@@ -48,13 +50,18 @@ class SqsFailoverTest {
                 var waiting = CompletableFuture.supplyAsync(() -> receive(other));
 
                 cluster.kill(coordinator);
-                retry(() -> other.deleteMessage(request -> request.queueUrl(JOBS).receiptHandle(deleted.receiptHandle())));
+                retry(() ->
+                        other.deleteMessage(request -> request.queueUrl(JOBS).receiptHandle(deleted.receiptHandle())));
                 producer.send(new ProducerRecord<>(JOBS, "new")).get();
                 assertThat(waiting.get().body()).isEqualTo("new");
 
-                retry(() -> other.changeMessageVisibility(request -> request.queueUrl(JOBS).receiptHandle(released.receiptHandle()).visibilityTimeout(0)));
+                retry(() -> other.changeMessageVisibility(request -> request.queueUrl(JOBS)
+                        .receiptHandle(released.receiptHandle())
+                        .visibilityTimeout(0)));
                 assertThat(receive(other).messageId()).isEqualTo(released.messageId());
-                Await.until("the deleted message is finished", () -> client.queueAdmin().groupTotals(JOBS).backlog() == 2);
+                Await.until(
+                        "the deleted message is finished",
+                        () -> client.queueAdmin().groupTotals(JOBS).backlog() == 2);
             }
         }
     }
@@ -70,7 +77,8 @@ class SqsFailoverTest {
 
     private static Message receive(SqsClient sqs) {
         for (int i = 0; i < 3; i++) {
-            List<Message> messages = retry(() -> sqs.receiveMessage(request -> request.queueUrl(JOBS).waitTimeSeconds(20).visibilityTimeout(3_600)))
+            List<Message> messages = retry(() -> sqs.receiveMessage(request ->
+                            request.queueUrl(JOBS).waitTimeSeconds(20).visibilityTimeout(3_600)))
                     .messages();
             if (!messages.isEmpty()) {
                 return messages.get(0);

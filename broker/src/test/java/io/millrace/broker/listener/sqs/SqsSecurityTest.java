@@ -140,6 +140,38 @@ class SqsSecurityTest {
     }
 
     @Test
+    void receiverNeedsReadOnTopicAndGroupAndAHandleGivesNoRights() throws IOException {
+        try (SqsClient admin =
+                        client(AwsSessionCredentials.create(TestBroker.ADMIN, "ignored", TestBroker.ADMIN_PASSWORD));
+                SqsClient alice = alice()) {
+            admin.sendMessage(request -> request.queueUrl("visible").messageBody("job"));
+            String handle = receiveHandle(admin);
+            Runnable delete = () ->
+                    alice.deleteMessage(request -> request.queueUrl("visible").receiptHandle(handle));
+            var onGroup = allow(AclBinding.Operation.READ, "visible").setResourceType(AclBinding.ResourceType.GROUP);
+            for (var missing : List.of(onGroup, allow(AclBinding.Operation.READ, "visible"))) {
+                assertFails("AccessDenied", () -> receiveHandle(alice));
+                assertFails("AccessDenied", delete::run);
+                var unused = security.createAcls(
+                        CreateAclsRequest.newBuilder().addAcls(missing).build());
+            }
+
+            delete.run(); // The lease belongs to another user, so this has no effect.
+            admin.changeMessageVisibility(
+                    request -> request.queueUrl("visible").receiptHandle(handle).visibilityTimeout(0));
+            assertThat(receiveHandle(alice)).isNotEqualTo(handle);
+        }
+    }
+
+    private static String receiveHandle(SqsClient sqs) {
+        return sqs.receiveMessage(request ->
+                        request.queueUrl("visible").waitTimeSeconds(20).visibilityTimeout(3_600))
+                .messages()
+                .get(0)
+                .receiptHandle();
+    }
+
+    @Test
     void produceQuotaThrottlesSends() throws IOException {
         var unused = security.alterQuota(AlterQuotaRequest.newBuilder()
                 .setPrincipal("User:alice")
