@@ -2,12 +2,17 @@ package io.millrace.broker.listener.sqs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.broker.TestBroker;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.services.sqs.SqsClient;
 import software.amazon.awssdk.services.sqs.model.QueueDoesNotExistException;
 
 /** Tests the routing, the errors and the lookup of queues. */
@@ -62,6 +67,16 @@ class SqsEndpointTest extends SqsTestBase {
 
         assertThat(response.statusCode()).isEqualTo(400);
         assertThat(response.body()).startsWith("<ErrorResponse>").contains("only the JSON protocol");
+    }
+
+    @Test
+    void readOnlyPortAllowsOnlyQueries(@TempDir Path other) throws Exception {
+        try (TestBroker readOnly = TestBroker.start(other, Map.of("millrace.http.read-only", "on"));
+                SqsClient client = clientOf(readOnly).build()) {
+            assertThat(client.listQueues().queueUrls()).isEmpty();
+            assertThat(assertFails("AccessDenied", () -> client.createQueue(request -> request.queueName("jobs"))))
+                    .hasMessageContaining("read-only");
+        }
     }
 
     @Test
