@@ -20,6 +20,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import software.amazon.awssdk.services.sqs.model.Message;
 import software.amazon.awssdk.services.sqs.model.QueueNameExistsException;
 
 /** Tests the actions that administer queues. */
@@ -40,6 +41,12 @@ class SqsQueueTest extends SqsTestBase {
 
     private static void set(String queue, Map<String, String> attributes) {
         sqs.setQueueAttributes(request -> request.queueUrl(urlOf(queue)).attributesWithStrings(attributes));
+    }
+
+    private static Message receive(String url) {
+        return sqs.receiveMessage(request -> request.queueUrl(url).waitTimeSeconds(20))
+                .messages()
+                .get(0);
     }
 
     /** Returns the numbers of visible, invisible and delayed messages. */
@@ -192,6 +199,40 @@ class SqsQueueTest extends SqsTestBase {
         assertThat(attributes(topic, "VisibilityTimeout", "DelaySeconds")).containsValues("5", "6");
         assertThat(groupSettings(topic)).containsEntry("defaults", "sqs");
         assertThat(topicNamed(topic).getSettingsMap()).doesNotContainKey("retention.share.groups");
+    }
+
+    @Test
+    void queueIsCountedPurgedAndDeletedWhileMessagesAreInFlight() {
+        String url = createQueue("used", Map.of("VisibilityTimeout", "3600"));
+        for (int delay : List.of(0, 0, 0, 900)) {
+            sqs.sendMessage(request -> request.queueUrl(url).messageBody("old").delaySeconds(delay));
+        }
+        assertThat(receive(url).body()).isEqualTo("old");
+        assertThat(counts("used")).containsExactly("2", "1", "1");
+
+        sqs.purgeQueue(request -> request.queueUrl(url));
+        assertThat(counts("used")).containsExactly("0", "0", "0");
+        sqs.sendMessage(request -> request.queueUrl(url).messageBody("new"));
+        assertThat(receive(url).body()).isEqualTo("new");
+
+        sqs.sendMessage(request -> request.queueUrl(url).messageBody("later").delaySeconds(900));
+        sqs.deleteQueue(request -> request.queueUrl(url));
+        createQueue("used", Map.of());
+        assertThat(counts("used")).containsExactly("0", "0", "0");
+    }
+
+    @Test
+    void messageMovesToTheDeadLetterQueueAfterItsLastReceive() {
+        String failed = createQueue("poisoned", Map.of());
+        String url = createQueue("poison", redriveTo("poisoned", 2));
+        set("poison", Map.of("VisibilityTimeout", "0"));
+        String id = sqs.sendMessage(request -> request.queueUrl(url).messageBody("x".repeat(MIB)))
+                .messageId();
+
+        receive(url);
+        receive(url);
+
+        assertThat(receive(failed).messageId()).isEqualTo(id);
     }
 
     @Test

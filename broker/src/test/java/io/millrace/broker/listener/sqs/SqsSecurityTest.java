@@ -20,6 +20,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.net.ssl.TrustManager;
 import org.junit.jupiter.api.AfterAll;
@@ -137,6 +139,69 @@ class SqsSecurityTest {
                 .anyMatch(line -> Stream.of("authorization", "User:alice", "WRITE", "visible")
                         .allMatch(line::contains)));
         assertThat(Files.readString(auditFile)).doesNotContain(PASSWORD);
+    }
+
+    @Test
+    void administrationOfAQueueNeedsEachDocumentedRightAndIsAudited() throws IOException {
+        var unused = security.createUser(CreateUserRequest.newBuilder()
+                .setName("bob")
+                .setPassword(PASSWORD)
+                .build());
+        try (SqsClient sqs = client(AwsSessionCredentials.create("bob", "ignored", PASSWORD))) {
+            grantToBob("GROUP DESCRIBE");
+            grantToBob("TOPIC DESCRIBE");
+            // A denied call must leave nothing behind, or the last one could not choose another delay.
+            AtomicInteger delay = new AtomicInteger();
+            assertNeeds(
+                    () -> sqs.createQueue(request -> request.queueName("jobs")
+                            .attributesWithStrings(Map.of("DelaySeconds", "" + delay.incrementAndGet()))),
+                    "TOPIC CREATE",
+                    "GROUP ALTER_CONFIGS");
+            assertNeeds(() ->
+                    sqs.getQueueAttributes(request -> request.queueUrl("jobs").attributeNamesWithStrings("All")));
+            assertFails(
+                    "AccessDenied",
+                    () -> sqs.tagQueue(request -> request.queueUrl("jobs").tags(Map.of("a", "b"))));
+            assertNeeds(
+                    () -> sqs.setQueueAttributes(request ->
+                            request.queueUrl("jobs").attributesWithStrings(Map.of("VisibilityTimeout", "5"))),
+                    "TOPIC ALTER_CONFIGS");
+            assertNeeds(
+                    () -> sqs.purgeQueue(request -> request.queueUrl("jobs")),
+                    "TOPIC READ",
+                    "GROUP DELETE",
+                    "TOPIC WRITE");
+            assertNeeds(() -> sqs.deleteQueue(request -> request.queueUrl("jobs")), "TOPIC DELETE");
+        }
+        Await.untilAsserted(() -> assertThat(Files.readAllLines(auditFile).stream()
+                        .filter(line -> line.contains("User:bob\",\"address") && line.contains("success"))
+                        .collect(Collectors.joining()))
+                .containsSubsequence(
+                        "create-topic",
+                        "alter-share-group",
+                        "alter-share-group",
+                        "alter-topic",
+                        "purge-share-group",
+                        "delete-topic",
+                        "delete-share-group"));
+    }
+
+    /** Grants the rights one by one, and checks that the call succeeds only with the last. */
+    private static void assertNeeds(Runnable call, String... rights) {
+        for (String right : rights) {
+            assertFails("AccessDenied", call::run);
+            grantToBob(right);
+        }
+        call.run();
+    }
+
+    private static void grantToBob(String right) {
+        String[] words = right.split(" ", 2);
+        var unused = security.createAcls(CreateAclsRequest.newBuilder()
+                .addAcls(allow(AclBinding.Operation.valueOf(words[1]), "jobs")
+                        .setPrincipal("User:bob")
+                        .setResourceType(AclBinding.ResourceType.valueOf(words[0])))
+                .build());
     }
 
     @Test

@@ -809,6 +809,16 @@ class ShareStateMachineTest {
     }
 
     @Test
+    void conditionalChangeAppliesOnlyWhileTheExpectedValueHolds() {
+        join(Map.of());
+        for (String retries : List.of("1", "2")) {
+            var alter = ShareMessages.command("g");
+            alter.getAlterBuilder().putOnlyIf("max.retries", "15").putChanges("max.retries", retries);
+            assertThat(send(alter).getDescribed().getSettingsMap()).containsEntry("max.retries", "1");
+        }
+    }
+
+    @Test
     void groupWithLeasesCanBeDeletedOnlyAfterItsTopics() {
         produce(0, 1);
         join(Map.of());
