@@ -113,6 +113,13 @@ public final class TopicCommands implements Runnable {
             remote.log.copy.disable          false     Pause uploads
             remote.restore.source                      Set only by 'topic restore'
             errors.deadletterqueue.group.enable        Accept dead letters of share groups
+            sqs.delay.seconds                          SQS: the delay of messages
+            sqs.receive.wait.seconds                   SQS: the wait of a receive
+            sqs.max.message.bytes                      SQS: the size limit of a message
+            sqs.content.deduplication                  SQS: identify FIFO messages by body
+            sqs.tags                                   SQS: the tags, as JSON
+            sqs.created.seconds                        SQS: the time of creation
+            sqs.modified.seconds                       SQS: the time of the last change
             * The broker configuration can change this default for new topics.
             'total' means the value of retention.ms or retention.bytes.
             Kafka's other settings are accepted only if they are harmless to ignore.""";
