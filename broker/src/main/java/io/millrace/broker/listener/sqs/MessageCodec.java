@@ -1,6 +1,7 @@
 package io.millrace.broker.listener.sqs;
 
 import com.google.common.base.Strings;
+import com.google.common.primitives.Ints;
 import com.google.common.primitives.Longs;
 import com.google.protobuf.ByteString;
 import io.millrace.protocol.Bytes;
@@ -113,8 +114,19 @@ final class MessageCodec {
 
     /** Returns the queue that a dead letter came from, or empty for any other record. */
     static Optional<String> deadLetterSource(StoredRecord record) {
+        return deadLetterHeader(record, "topic");
+    }
+
+    /** Returns how often a dead letter was delivered in the queue that it came from, or 0 for any other record. */
+    static int earlierDeliveries(StoredRecord record) {
+        return Math.max(
+                0,
+                deadLetterHeader(record, "delivery.count").map(Ints::tryParse).orElse(0));
+    }
+
+    private static Optional<String> deadLetterHeader(StoredRecord record, String name) {
         return record.headers().stream()
-                .filter(header -> header.key().equals(DEAD_LETTER_PREFIX + "errors.topic"))
+                .filter(header -> header.key().equals(DEAD_LETTER_PREFIX + "errors." + name))
                 .findFirst()
                 .flatMap(header -> MessageText.decode(bytesOf(header.value())));
     }

@@ -54,6 +54,10 @@ final class QueueLifecycleActions {
      */
     private CompletionStage<CreateQueueResponse> createQueue(CreateQueueRequest request, SqsCall call) {
         String name = SqsParameters.required("QueueName", request.queueName());
+        if (!SqsQueue.isFifo(name)
+                && "true".equalsIgnoreCase(request.attributes().get(QueueAttributes.FIFO_QUEUE))) {
+            throw SqsParameters.invalid("QueueName is '" + name + "', but the name of a FIFO queue must end in .fifo.");
+        }
         QueueAttributes attributes = new QueueAttributes(name, request.attributes());
         Executor executor = groups.executorOfCall();
         return groups.describe(name, call)

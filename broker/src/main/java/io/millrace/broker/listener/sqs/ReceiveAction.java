@@ -131,7 +131,9 @@ final class ReceiveAction {
     private static Map<String, @Nullable Object> systemAttributesOf(PollResult.Message leased, SqsMessage message) {
         Map<String, @Nullable Object> all = new TreeMap<>();
         all.put("ApproximateFirstReceiveTimestamp", leased.firstPollMillis());
-        all.put("ApproximateReceiveCount", leased.deliveryCount());
+        all.put(
+                "ApproximateReceiveCount",
+                (long) MessageCodec.earlierDeliveries(leased.record()) + leased.deliveryCount());
         all.put("AWSTraceHeader", message.traceHeader());
         all.put(
                 "DeadLetterQueueSourceArn",

@@ -275,10 +275,10 @@ class SqsQueueTest extends SqsTestBase {
             assertThat(assertFails("InvalidParameterValue", () -> createQueue("refused", policy)))
                     .hasMessageContaining("RedrivePolicy");
         }
+        assertFails("InvalidParameterValue", () -> createQueue("refused", Map.of("FifoQueue", "true")));
         Map.of(
                         "VisibilityTimeout", "43201",
                         "DelaySeconds", "soon",
-                        "FifoQueue", "true",
                         "Policy", "{}",
                         "KmsMasterKeyId", "alias/aws/sqs",
                         "SqsManagedSseEnabled", "true",

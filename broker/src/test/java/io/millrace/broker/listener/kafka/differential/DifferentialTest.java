@@ -3,6 +3,7 @@ package io.millrace.broker.listener.kafka.differential;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.broker.TestBroker;
+import io.millrace.broker.listener.AllowList;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
 import io.millrace.shaded.kafka.common.message.ApiVersionsRequestData;
 import io.millrace.shaded.kafka.common.message.ApiVersionsResponseData;

@@ -1,4 +1,4 @@
-package io.millrace.broker.listener.kafka.differential;
+package io.millrace.broker.listener;
 
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -7,13 +7,13 @@ import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 
-/** The accepted differences from Kafka. {@code kafka-differences.txt} describes its own format. */
-final class AllowList {
+/** The accepted differences from another server. {@code kafka-differences.txt} describes the format. */
+public final class AllowList {
     private final Map<String, Pattern> rules = new LinkedHashMap<>();
     private final Set<String> unused = new LinkedHashSet<>();
 
     /** Reads the section of one test class, and the section {@code [All]}. */
-    AllowList(String text, String section) {
+    public AllowList(String text, String section) {
         String current = "";
         boolean hasReason = false;
         for (String line : text.lines().toList()) {
@@ -33,7 +33,7 @@ final class AllowList {
         }
     }
 
-    boolean allows(String difference) {
+    public boolean allows(String difference) {
         List<String> matching = rules.keySet().stream()
                 .filter(rule -> rules.get(rule).matcher(difference).matches())
                 .toList();
@@ -42,7 +42,7 @@ final class AllowList {
     }
 
     /** Returns the rules of the class's own section that have not matched. */
-    Set<String> unused() {
+    public Set<String> unused() {
         return unused;
     }
 }
