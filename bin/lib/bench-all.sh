@@ -32,6 +32,7 @@ suite workloads 15 '--seconds 5 --warm-up 2 --first-warm-up 120' "$brief --megab
 suite queues 20 '--seconds 5 --warm-up 2 --first-warm-up 120' "$brief --megabytes 100" \
   queues --systems millrace-kafka,kafka
 suite fairness 12 '' '--seconds 1 --messages 200000' fairness
+suite sqs 6 '' '--seconds 1 --warm-ups 0' sqs
 suite failover 6 '--faults crash,freeze' '--faults crash' failover --seconds 20
 suite launch 1 '' '' launch
 suite restart 11 '' '--partitions 20' restart

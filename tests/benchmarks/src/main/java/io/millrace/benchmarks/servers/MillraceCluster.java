@@ -79,6 +79,13 @@ public final class MillraceCluster implements ServerCluster {
         return ProcessGroup.addresses(basePort, "");
     }
 
+    /** Returns the URLs of the HTTP listeners of a cluster without security. */
+    public List<URI> httpEndpoints() {
+        return IntStream.range(0, COUNT)
+                .mapToObj(index -> URI.create("http://127.0.0.1:" + (basePort + COUNT + index)))
+                .toList();
+    }
+
     @Override
     public List<Long> pids() {
         return IntStream.rangeClosed(1, COUNT)
