@@ -517,7 +517,7 @@ final class ShareSimulation {
                 });
     }
 
-    /** Processes a message at once, unless an earlier one of its key has failed. The settlements follow in any order. */
+    /** Processes a message at once, unless an earlier one of its key has failed. Settlements follow in any order. */
     private void processPolled(String member, Lease lease, int leaseMillis) {
         History message = historyOf(lease.location());
         boolean isNext = predecessorsOf(message).stream().allMatch(it -> it.processed || it.deadLettered);

@@ -132,7 +132,7 @@ public final class ShareApi {
     /**
      * Leases and reads messages for a consumer without a session, as Amazon SQS's ReceiveMessage does. It creates the
      * group if necessary, and returns as soon as it has a message. The result is empty only if the wait has ended, or
-     * if the poll was cancelled. Even without a wait, it normally finds the records that were committed before the call.
+     * if the poll was cancelled. Even without a wait, it normally finds the records committed before the call.
      *
      * <p>Pass the result's member id to {@link #settle}, as the same principal. The leases may end in any order, also
      * with key order. An acknowledgement succeeds after the lease has expired, unless the message has been delivered
@@ -142,8 +142,8 @@ public final class ShareApi {
      * <p>Needs feature level 6. Fails with {@code UNKNOWN_TOPIC}, and with the errors of {@link #heartbeat} and
      * {@link #acquire}. While the wait lasts, it retries if the coordinator or a partition is unavailable.
      *
-     * @param isCancelled whether the caller has gone away. The poll then ends within 2 s, and returns its leases without
-     *     counting the delivery. Use {@link #returnUnsent} for a result that has already been completed.
+     * @param isCancelled whether the caller has gone away. The poll then ends within 2 s, and returns its leases
+     *     without counting the delivery. Use {@link #returnUnsent} for a result that is already complete.
      * @param memory an empty reservation, which holds the result's memory until the caller releases it
      */
     public CompletionStage<PollResult> poll(

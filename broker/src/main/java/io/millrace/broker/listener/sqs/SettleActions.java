@@ -118,9 +118,9 @@ final class SettleActions {
                     .setLeaseMillis(leaseMillis(seconds));
             return add(handle, renewal).thenAccept(wasHeld -> {
                 if (!wasHeld && seconds > 0) {
-                    throw SqsError.MESSAGE_NOT_INFLIGHT.exception(
-                            "The message is not in flight with this receipt"
-                                    + " handle. It was deleted, its visibility timeout has expired, or another user received it.");
+                    throw SqsError.MESSAGE_NOT_INFLIGHT.exception("The message is not in flight with this receipt"
+                            + " handle. It was deleted, its visibility timeout has expired,"
+                            + " or another user received it.");
                 }
             });
         }

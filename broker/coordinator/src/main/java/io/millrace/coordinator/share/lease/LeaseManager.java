@@ -641,7 +641,7 @@ public final class LeaseManager {
         return new Held(ranges, ascends && named > 0 && named == MessageRange.countMessages(ranges), otherOffsets);
     }
 
-    /** Removes the offsets that a poll may finish after the end of its leases, and adds their ranges to the held ones. */
+    /** Removes the offsets that a poll may finish after its leases, and adds their ranges to the held ones. */
     private void moveEndedLeases(String memberId, LeaseAction action, List<Long> offsets, Set<MessageRange> held) {
         Map<Long, MessageRange> ended = new HashMap<>();
         for (MessageRange range : state.index().endedLeasesOf(memberId)) {

@@ -207,8 +207,8 @@ public record ShareSettings(
             "share.record.lock.duration.ms",
             LEASE_DURATION,
             String.valueOf(DEFAULT_LEASE_MILLIS),
-            "The duration of a lease. Automatic renewal needs 1000 or more. With 0, a message that an SQS client receives"
-                    + " is available again at once, and other consumers get the default.");
+            "The duration of a lease. Automatic renewal needs 1000 or more. With 0, a message that an SQS client"
+                    + " receives is available again at once, and other consumers get the default.");
     private static final Setting<Long> RETRIES = define(
             "max.retries",
             "share.delivery.count.limit",
