@@ -11,7 +11,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The field values of one request, for either protocol. A {@link Call} walks its schema and asks for each field by its
+ * The field values of one request, for any protocol. A {@link Call} walks its schema and asks for each field by its
  * path. The values follow from the rules, the shape and the session's variables. Not thread-safe.
  */
 final class Arguments {

@@ -3,7 +3,7 @@ package io.millrace.cluster.attack;
 import java.io.IOException;
 import java.util.List;
 
-/** A Kafka API or a gRPC method, which builds its requests from its schema. Thread-safe. */
+/** A Kafka API, a gRPC method or an SQS action, which builds its requests from its schema. Thread-safe. */
 interface Call {
     /** Returns a name such as {@code kafka/Produce} or {@code grpc/Produce}. */
     String name();

@@ -180,8 +180,12 @@ final class CallAttack extends Attack {
         for (Shape shape : shapes()) {
             Session session = samples.getOrDefault(shape, tenant.session(0));
             int times = repetitions(shape);
-            byte[] waiting = session.set("wait", WAIT_MILLIS_MAX).encode(name(), shape);
-            byte[] immediate = times == 1 ? waiting : session.set("wait", 0).encode(name(), shape);
+            byte[] waiting = session.set("wait", WAIT_MILLIS_MAX)
+                    .set("wait_seconds", SqsCall.WAIT_SECONDS_MAX)
+                    .encode(name(), shape);
+            byte[] immediate = times == 1
+                    ? waiting
+                    : session.set("wait", 0).set("wait_seconds", 0).encode(name(), shape);
             for (int i = 0; i < times; i++) {
                 requests.add(i % 2 == 0 ? waiting : immediate);
             }

@@ -55,7 +55,7 @@ class ConnectionSizeTest {
                 compare("gRPC with TLS", tls, "grpc/DescribeTopic", "grpc/Produce");
                 if (provider.equals("auto")) {
                     Supplier<TenantConnection> plain =
-                            () -> new TenantConnection(Optional.empty(), plainPort, HostileTenant.USER);
+                            () -> new TenantConnection(Optional.empty(), plainPort, 0, HostileTenant.USER);
                     compare("idle Kafka", plain, "kafka/ApiVersions");
                     compare("Kafka", plain, "kafka/ListOffsets", "kafka/Fetch", "kafka/Produce");
                     compare("gRPC", plain, "grpc/DescribeTopic", "grpc/Produce");

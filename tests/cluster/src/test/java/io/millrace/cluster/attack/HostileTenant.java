@@ -52,9 +52,10 @@ final class HostileTenant implements AutoCloseable {
         IntStream.range(0, CONNECTIONS * brokers()).forEach(i -> reading.add(newConnection(USER, i)));
         KafkaCall.advertised(reading.get(0), topicIds).forEach(call -> calls.put(call.name(), call));
         GrpcCall.all().forEach(call -> calls.put(call.name(), call));
+        SqsCall.advertised(reading.get(0)).forEach(call -> calls.put(call.name(), call));
     }
 
-    /** Creates the topics and dead letters to which {@code hostile-requests.txt} refers. */
+    /** Creates the topics, the SQS queue and the dead letters to which {@code hostile-requests.txt} refers. */
     void prepare() {
         createTopic("eve.t0", PARTITIONS);
         require(session -> session.send(
@@ -70,6 +71,7 @@ final class HostileTenant implements AutoCloseable {
                 "grpc/AlterShareGroup", "group = eve.dead", "settings.key = ttl.ms", "settings.value = 1"));
         require(session -> session.send("grpc/Receive", "group, topics = eve.dead"));
         require(session -> session.send("grpc/GetDeadLetter"));
+        require(session -> session.send("sqs/CreateQueue", "QueueName = {queue}"));
     }
 
     /** @param rules further rules for CreateTopic */
@@ -135,7 +137,8 @@ final class HostileTenant implements AutoCloseable {
 
     /** Returns a connection to the brokers in turn, which the caller must close. */
     TenantConnection newConnection(String user, int number) {
-        return new TenantConnection(Optional.of(tls), cluster.clientPort(1 + number % brokers()), user);
+        int broker = 1 + number % brokers();
+        return new TenantConnection(Optional.of(tls), cluster.clientPort(broker), cluster.httpPort(broker), user);
     }
 
     /** Runs a task for each number below a count, and waits for them. A task may use the connection of its number. */

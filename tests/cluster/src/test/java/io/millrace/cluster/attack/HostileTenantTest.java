@@ -23,9 +23,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * A hostile tenant beside a quiet one, on brokers with 256 MiB heaps. The hostile tenant repeats every Kafka API that
- * the broker advertises and every gRPC method with the largest arguments that are accepted. No broker may exit, the
- * quiet tenant's requests must succeed, and a restart and backups must work afterwards.
+ * A hostile tenant beside a quiet one, on brokers with 256 MiB heaps. The hostile tenant repeats every Kafka API and
+ * SQS action that the broker advertises and every gRPC method with the largest arguments that are accepted. No broker
+ * may exit, the quiet tenant's requests must succeed, and a restart and backups must work afterwards.
  *
  * <p>A new call is attacked without a change to this test. If the broker refuses its smallest request, the test fails
  * until {@code hostile-requests.txt} has valid values for it, or names the expected error.
@@ -42,7 +42,8 @@ class HostileTenantTest {
     /** The attacks that make brokers send each other records or large state. Only one broker gets the others. */
     private static final String REPLICATING_ATTACKS = "(sequence|escape)/.*"
             + "|kafka/(Produce|Fetch|JoinGroup|OffsetCommit|ConsumerGroupHeartbeat)"
-            + "|grpc/(Produce|Fetch|Subscribe|Receive|Heartbeat)";
+            + "|grpc/(Produce|Fetch|Subscribe|Receive|Heartbeat)"
+            + "|sqs/(SendMessage|ReceiveMessage)";
 
     private static final String QUIET_USER = "bob";
 
@@ -69,7 +70,7 @@ class HostileTenantTest {
     }
 
     /**
-     * The first two runs have every call. The others repeat attacks on a new broker, because a limit that one attack
+     * The first three runs have every call. The others repeat attacks on a new broker, because a limit that one attack
      * has filled can hide that another one is not charged.
      */
     @ParameterizedTest
@@ -79,6 +80,7 @@ class HostileTenantTest {
             strings = {
                 "kafka/.*",
                 "grpc/.*",
+                "(escape/)?sqs.*",
                 "sequence/share-subscriptions",
                 "sequence/share-backlogs",
                 "sequence/classic-groups",
@@ -167,6 +169,11 @@ class HostileTenantTest {
             stepIfSelected("escape/backup", escapes::padSettingThatBackupsParse);
             stepIfSelected("escape/quota", () -> escapes.assertRateQuotaCountsStoredBytes(cluster.processes()));
             stepIfSelected("escape/commits", escapes::assertRateQuotaCountsCommits);
+            SqsEscapeAttempts sqsEscapes = new SqsEscapeAttempts(eve, admin);
+            stepIfSelected("escape/sqs-rights", sqsEscapes::assertQueuesAreIsolated);
+            stepIfSelected(
+                    "escape/sqs-long-polls",
+                    () -> sqsEscapes.assertLongPollsDisplaceNoOtherClient(cluster.processes(), intensity.longPolls()));
             step("the smallest requests", () -> assertReachHandlers(probed, sequences));
             for (CallAttack call : calls) {
                 cluster.run("the search for the sizes of " + call.name(), bystander.completion(), () -> {

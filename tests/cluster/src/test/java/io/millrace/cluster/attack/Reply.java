@@ -8,7 +8,7 @@ import java.util.Optional;
 import java.util.function.UnaryOperator;
 
 /**
- * A response of either protocol, or a message within one.
+ * A response of any protocol, or a message within one.
  *
  * @param error the error of this message itself
  * @param fields the scalar fields by name

@@ -32,6 +32,10 @@ final class Session {
                 tenant.brokers(),
                 "wait",
                 0,
+                "wait_seconds",
+                0,
+                "queue",
+                "eve-jobs",
                 "login",
                 connections.get(0).login()));
     }

@@ -17,7 +17,7 @@ import org.apache.kafka.common.protocol.ApiKeys;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A user's Kafka connection and gRPC connection to one broker. Each opens when it is needed, also after {@link #close}.
+ * A user's Kafka, gRPC and HTTP connections to one broker. Each opens when it is needed, also after {@link #close}.
  * Only one thread may use it at a time, but another one may close it.
  */
 final class TenantConnection implements AutoCloseable {
@@ -31,6 +31,7 @@ final class TenantConnection implements AutoCloseable {
 
     private final Optional<SSLContext> tls;
     private final int port;
+    private final int httpPort;
     private final String user;
 
     /** The TCP sockets. Closing a TLS socket would wait for a blocked writer. */
@@ -38,12 +39,18 @@ final class TenantConnection implements AutoCloseable {
 
     private volatile @Nullable RawConnection kafka;
     private volatile @Nullable GrpcConnection grpc;
+    private volatile @Nullable RawConnection http;
     private ApiKeys previousKey = ApiKeys.API_VERSIONS;
 
-    TenantConnection(Optional<SSLContext> tls, int port, String user) {
+    TenantConnection(Optional<SSLContext> tls, int port, int httpPort, String user) {
         this.tls = tls;
         this.port = port;
+        this.httpPort = httpPort;
         this.user = user;
+    }
+
+    String user() {
+        return user;
     }
 
     /** Returns the message of SASL PLAIN. */
@@ -59,7 +66,7 @@ final class TenantConnection implements AutoCloseable {
         previousKey = key;
         RawConnection connection = kafka;
         if (connection == null || !isUsable) {
-            connection = connect();
+            connection = connect(port);
             for (KafkaCall call : List.of(HANDSHAKE, AUTHENTICATE)) {
                 connection.writeFrame(call.encode(
                         new Arguments(RequestRules.of(call.name()), Shape.SMALLEST, Map.of("login", login()))));
@@ -74,8 +81,17 @@ final class TenantConnection implements AutoCloseable {
         GrpcConnection connection = grpc;
         if (connection == null) {
             String basic = Base64.getEncoder().encodeToString((user + ":" + PASSWORD).getBytes(UTF_8));
-            connection = new GrpcConnection(connect("h2")).withAuthorization("Basic " + basic);
+            connection = new GrpcConnection(connect(port, "h2")).withAuthorization("Basic " + basic);
             grpc = connection;
+        }
+        return connection;
+    }
+
+    RawConnection http() throws IOException {
+        RawConnection connection = http;
+        if (connection == null) {
+            connection = connect(httpPort);
+            http = connection;
         }
         return connection;
     }
@@ -86,13 +102,13 @@ final class TenantConnection implements AutoCloseable {
         return connection != null && connection.hasOpenCalls();
     }
 
-    private RawConnection connect(String... protocols) throws IOException {
-        Socket tcp = new Socket(InetAddress.getLoopbackAddress(), port);
+    private RawConnection connect(int target, String... protocols) throws IOException {
+        Socket tcp = new Socket(InetAddress.getLoopbackAddress(), target);
         sockets.add(tcp);
         if (tls.isEmpty()) {
             return new RawConnection(tcp);
         }
-        var socket = (SSLSocket) tls.get().getSocketFactory().createSocket(tcp, "127.0.0.1", port, true);
+        var socket = (SSLSocket) tls.get().getSocketFactory().createSocket(tcp, "127.0.0.1", target, true);
         var parameters = socket.getSSLParameters();
         parameters.setCipherSuites(CIPHER_SUITES);
         parameters.setApplicationProtocols(protocols);
@@ -104,6 +120,7 @@ final class TenantConnection implements AutoCloseable {
     public void close() {
         kafka = null;
         grpc = null;
+        http = null;
         try {
             for (Socket socket : List.copyOf(sockets)) {
                 sockets.remove(socket);
