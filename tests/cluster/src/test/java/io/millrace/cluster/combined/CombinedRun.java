@@ -237,7 +237,8 @@ final class CombinedRun implements AutoCloseable {
         if (workload.plan.has(Feature.PRIORITIES, Feature.FAIRNESS)) {
             Workload.QUEUES.stream()
                     .filter(workload.plan::has)
-                    .forEach(group -> history.add(new Required(Rule.FAIRNESS, group.name(), FAIRNESS_CASES_MIN)));
+                    .forEach(group ->
+                            history.add(new Required(Rule.FAIRNESS, Workload.groupOf(group), FAIRNESS_CASES_MIN)));
         }
     }
 

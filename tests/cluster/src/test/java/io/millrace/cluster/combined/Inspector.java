@@ -143,9 +143,9 @@ record Inspector(Workload workload, Sites sites) {
                                     each.committedOffset().orElse(-1)))));
                 });
         Workload.QUEUES.stream().filter(workload.plan::has).forEach(group -> {
-            ShareGroupDescription queue = client.queueAdmin().describeGroup(group.name());
+            ShareGroupDescription queue = client.queueAdmin().describeGroup(Workload.groupOf(group));
             workload.history.add(new Lag(
-                    group.name(),
+                    Workload.groupOf(group),
                     queue.partitions().stream()
                             .mapToLong(ShareGroupDescription.Progress::backlog)
                             .sum(),

@@ -36,6 +36,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 
 /**
@@ -83,13 +84,13 @@ final class Operator {
                         .id();
             }
             createTopic(topic, Workload.INITIAL_PARTITIONS, initialSettings(topic));
-            if (plan.has(Feature.NATIVE_QUEUE, Feature.KAFKA_QUEUE)) {
+            if (Workload.QUEUES.stream().anyMatch(plan::has)) {
                 createTopic(topic + ".dlq", 1, Map.of("retention.ms", LONG_RETENTION));
             }
         }
         history.add(new Subscribed(Readers.OBSERVER));
         Workload.GROUPS.stream().filter(plan::has).forEach(group -> history.add(new Subscribed(group.name())));
-        Workload.QUEUES.stream().filter(plan::has).forEach(group -> createQueue(group.name()));
+        Workload.QUEUES.stream().filter(plan::has).forEach(this::createQueue);
         if (plan.has(Feature.ROUTE)) {
             createRoute();
             history.add(new Copying(Origin.ROUTE, Workload.SOURCE, Workload.TARGET));
@@ -186,22 +187,25 @@ final class Operator {
                                 .build());
     }
 
-    private void createQueue(String group) {
+    private void createQueue(Feature queue) {
+        String group = Workload.groupOf(queue);
+        boolean isSqs = queue == Feature.SQS_CONSUMER;
+        Random choices = isSqs ? plan.random(queue.name()) : random; // Fixed seeds keep their other choices.
         Map<String, String> settings = new TreeMap<>(Map.of(
                 "lease.ms",
-                "4000",
+                Integer.toString(Workload.LEASE_MILLIS),
                 "retry.backoff.ms",
                 "50",
                 "session.timeout.ms",
                 "20000",
                 "heartbeat.interval.ms",
                 "1000"));
-        int retries = plan.has(Feature.RETRIES) ? random.nextInt(1, 3) : 15;
+        int retries = plan.has(Feature.RETRIES) ? choices.nextInt(1, 3) : 15;
         settings.put("max.retries", Integer.toString(retries));
         settings.put("ordering", plan.has(Feature.KEY_ORDER) ? "key" : "none");
         if (plan.has(Feature.PRIORITIES)) {
             settings.put("priority", plan.has(Feature.PRIORITY_FROM_HEADER) ? "headers.priority" : "json.priority");
-            settings.put("priority.strict", Boolean.toString(random.nextBoolean()));
+            settings.put("priority.strict", Boolean.toString(choices.nextBoolean()));
         }
         if (plan.has(Feature.FAIRNESS)) {
             settings.put("fairness.key", "json.tenant");
@@ -211,8 +215,9 @@ final class Operator {
                 group,
                 plan.has(Feature.KEY_ORDER),
                 plan.has(Feature.PRIORITIES, Feature.FAIRNESS),
-                group.equals(Feature.KAFKA_QUEUE.name()),
-                retries));
+                queue != Feature.NATIVE_QUEUE,
+                retries,
+                isSqs ? Set.of(Workload.TARGET) : Set.copyOf(Workload.TOPICS)));
     }
 
     private void createRoute() {

@@ -16,7 +16,8 @@ import java.util.regex.Pattern;
 /** The thread of one client. As a supervisor would, it starts a new session whenever one ends or fails. */
 public final class ClientThread {
     private static final Pattern UNEXPECTED_ERROR = Pattern.compile(
-            "INTERNAL|CORRUPT|UnknownServerException|CorruptRecord|NullPointer|IndexOutOfBounds|ClassCast|NumberFormat|AssertionError");
+            "INTERNAL|InternalFailure|InvalidParameter|ReceiptHandleIsInvalid|"
+                    + "CORRUPT|UnknownServerException|CorruptRecord|NullPointer|IndexOutOfBounds|ClassCast|NumberFormat|AssertionError");
 
     public interface Session {
         void run(ClientThread thread) throws Exception;

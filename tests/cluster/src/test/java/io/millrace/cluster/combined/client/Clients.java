@@ -21,6 +21,7 @@ import java.util.Random;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -39,7 +40,7 @@ public final class Clients implements AutoCloseable {
     private final OffsetMonitor monitor;
     private final List<ClientThread> threads = new CopyOnWriteArrayList<>();
     private final List<ClientThread> writerThreads;
-    private final List<ClientThread> monitorThreads = new ArrayList<>();
+    private final List<ClientThread> unnumberedThreads = new ArrayList<>();
     private volatile boolean writing = true;
 
     /** Starts the clients that the plan has. The name of the epoch selects their random choices. */
@@ -58,8 +59,11 @@ public final class Clients implements AutoCloseable {
         Workload.TOPICS.forEach(
                 topic -> startIf(Feature.HALF_MESSAGES, thread -> writers.prepare(thread, topic, () -> writing)));
         startReaders();
+        if (workload.plan.has(Feature.SQS_CONSUMER)) {
+            startSqsConsumers(cluster);
+        }
         for (Lookup lookup : Lookup.values()) {
-            monitorThreads.add(new ClientThread(
+            unnumberedThreads.add(new ClientThread(
                     workload,
                     lookup + " lookups after " + epoch,
                     thread -> monitor.lookUp(lookup, Plan.pick(thread.random, readers.partitions()))));
@@ -87,22 +91,44 @@ public final class Clients implements AutoCloseable {
             }
             Workload.GROUPS.forEach(group -> startIf(
                     group, thread -> readers.readInGroup(thread, group == Feature.NATIVE_GROUP ? own : kafka, group)));
-            Workload.QUEUES.forEach(group ->
-                    startIf(group, thread -> readers.work(thread, group == Feature.NATIVE_QUEUE ? own : kafka, group)));
+            startWorker(own, Feature.NATIVE_QUEUE);
+            startWorker(kafka, Feature.KAFKA_QUEUE);
         }
-        Workload.QUEUES.forEach(group -> startIf(group, thread -> {
-            long since = workload.history.now();
-            if (!workload.isCalm()) {
-                return;
-            }
-            var description = client.queueAdmin().describeGroup(group.name());
-            if (description.memoryFull()) {
-                workload.history.add(new QueueFull(group.name(), workload.plan.has(Feature.PRIORITIES)));
-            }
-            if (description.unscanned() == 0) {
-                workload.history.add(new QueueScanned(group.name(), since));
-            }
-        }));
+        List.of(Feature.NATIVE_QUEUE, Feature.KAFKA_QUEUE)
+                .forEach(queue -> startIf(queue, thread -> recordScans(queue)));
+    }
+
+    private void startWorker(Protocol protocol, Feature queue) {
+        startIf(queue, thread -> readers.work(thread, () -> protocol.worker(queue), queue));
+    }
+
+    /** These threads have no numbers, so that they do not change the random choices of the others. */
+    private void startSqsConsumers(ProcessCluster cluster) {
+        Feature queue = Feature.SQS_CONSUMER;
+        int brokers = cluster.addresses().size();
+        for (int member = 1; member <= MEMBERS_PER_GROUP; member++) {
+            unnumberedThreads.add(new ClientThread(workload, queue + " " + member + " after " + epoch, thread -> {
+                IntSupplier ports = () -> cluster.httpPort(1 + thread.random.nextInt(brokers));
+                readers.work(thread, () -> new SqsWorker(Workload.groupOf(queue), ports), queue);
+            }));
+        }
+        unnumberedThreads.add(
+                new ClientThread(workload, queue + " scans after " + epoch, thread -> recordScans(queue)));
+    }
+
+    private void recordScans(Feature queue) {
+        long since = workload.history.now();
+        if (!workload.isCalm()) {
+            return;
+        }
+        String group = Workload.groupOf(queue);
+        var description = client.queueAdmin().describeGroup(group);
+        if (description.memoryFull()) {
+            workload.history.add(new QueueFull(group, workload.plan.has(Feature.PRIORITIES)));
+        }
+        if (description.unscanned() == 0) {
+            workload.history.add(new QueueScanned(group, since));
+        }
     }
 
     private Protocol anyProducer(ClientThread thread) {
@@ -180,7 +206,7 @@ public final class Clients implements AutoCloseable {
                             group + " has scanned the contest's jobs",
                             () -> hasEvent(
                                     QueueScanned.class,
-                                    scan -> scan.group().equals(group.name()) && scan.since() > visibleAt)));
+                                    scan -> scan.group().equals(Workload.groupOf(group)) && scan.since() > visibleAt)));
         } finally {
             workload.contest.countDown();
         }
@@ -207,7 +233,7 @@ public final class Clients implements AutoCloseable {
     public void close() {
         try (client;
                 monitor) {
-            stop(Stream.concat(threads.stream(), monitorThreads.stream()).toList());
+            stop(Stream.concat(threads.stream(), unnumberedThreads.stream()).toList());
         }
     }
 }

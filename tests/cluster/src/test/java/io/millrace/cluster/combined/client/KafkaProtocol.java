@@ -195,7 +195,7 @@ record KafkaProtocol(String bootstrap) implements Protocol {
             case ACKNOWLEDGE -> AcknowledgeType.ACCEPT;
             case RELEASE -> AcknowledgeType.RELEASE;
             case REJECT -> AcknowledgeType.REJECT;
-            case DEFER -> throw new IllegalArgumentException("Kafka's protocol cannot delay a retry");
+            case DEFER, POSTPONE -> throw new IllegalArgumentException("Kafka's protocol cannot delay a retry");
         };
     }
 

@@ -17,6 +17,7 @@ import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueMessage;
 import io.millrace.client.queue.QueueSettings;
+import io.millrace.cluster.combined.model.Event;
 import io.millrace.cluster.combined.model.Event.Action;
 import io.millrace.cluster.combined.model.Position;
 import io.millrace.cluster.combined.plan.Feature;
@@ -129,6 +130,7 @@ record NativeProtocol(MillraceClient client, boolean followerReads) implements P
             case ACKNOWLEDGE -> message.ack();
             case RELEASE -> message.release();
             case REJECT -> message.reject("as planned");
+            case POSTPONE -> message.postpone(Event.POSTPONEMENT);
             case DEFER -> message.release(Duration.ofHours(10));
         };
     }

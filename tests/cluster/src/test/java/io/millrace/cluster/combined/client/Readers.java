@@ -45,6 +45,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import org.apache.kafka.common.KafkaException;
@@ -64,6 +65,11 @@ public final class Readers {
 
     /** Short enough that the leases of prefetched jobs do not expire. */
     private static final int CONTEST_POLL_INTERVAL_MILLIS = 1_500;
+
+    private static final int POSTPONED_EVERY = 50;
+
+    /** More than the retries that a group has with {@link Feature#RETRIES}. */
+    private static final int POSTPONEMENTS_PER_JOB = 3;
 
     private final Workload workload;
     private final History history;
@@ -125,19 +131,19 @@ public final class Readers {
         }
     }
 
-    void work(ClientThread thread, Protocol protocol, Feature group) throws InterruptedException {
+    void work(ClientThread thread, Supplier<Protocol.Worker> workers, Feature group) throws InterruptedException {
         if (!isPresent(thread, group)) {
             return;
         }
         long consumer = history.now();
-        try (Protocol.Worker worker = protocol.worker(group)) {
+        try (Protocol.Worker worker = workers.get()) {
             while (isPresent(thread, group)) {
                 List<Protocol.Lease> leases = worker.poll();
                 if (leases.isEmpty()) {
                     continue;
                 }
                 List<Read> deliveries = leases.stream()
-                        .map(lease -> workload.recordRead(group.name(), history.now(), lease.record()))
+                        .map(lease -> workload.recordRead(Workload.groupOf(group), history.now(), lease.record()))
                         .toList();
                 thread.pause(workload.isCalm() ? 5L * leases.size() : thread.random.nextInt(POLL_INTERVAL_MILLIS));
                 thread.handleRecords();
@@ -151,14 +157,7 @@ public final class Readers {
     }
 
     private void settle(ClientThread thread, Feature group, Protocol.Lease lease, Read delivery, long consumer) {
-        Action action =
-                switch (Workload.jobOf(lease.record())) {
-                    case SUCCEEDS -> Action.ACKNOWLEDGE;
-                    case FAILS_ONCE -> lease.attempt() == 1 ? Action.RELEASE : Action.ACKNOWLEDGE;
-                    case ALWAYS_FAILS -> Action.RELEASE;
-                    case IS_REJECTED -> Action.REJECT;
-                    case IS_DEFERRED -> group == Feature.NATIVE_QUEUE ? Action.DEFER : Action.ACKNOWLEDGE;
-                };
+        Action action = actionFor(group, lease, delivery.id());
         long settledAt = history.add(new Settled(delivery, consumer, lease.attempt(), action));
         var unused = lease.settle().apply(action).whenComplete((confirmed, error) -> {
             if (error != null) {
@@ -167,11 +166,30 @@ public final class Readers {
             }
             history.add(new Confirmed(settledAt));
             workload.exercised(
-                    action == Action.DEFER ? Feature.LONG_BACKOFF : lease.attempt() > 1 ? Feature.RETRIES : group);
+                    switch (action) {
+                        case DEFER -> Feature.LONG_BACKOFF;
+                        case POSTPONE -> Feature.POSTPONEMENTS;
+                        default -> lease.attempt() > 1 ? Feature.RETRIES : group;
+                    });
             // These settings take part in every delivery.
             List.of(Feature.KEY_ORDER, Feature.PRIORITIES, Feature.PRIORITY_FROM_HEADER, Feature.FAIRNESS)
                     .forEach(workload::exercised);
         });
+    }
+
+    private Action actionFor(Feature group, Protocol.Lease lease, long id) {
+        boolean isNative = group == Feature.NATIVE_QUEUE;
+        boolean isPostponed = isNative
+                && workload.plan.has(Feature.POSTPONEMENTS)
+                && id % POSTPONED_EVERY == 0
+                && lease.attempt() <= POSTPONEMENTS_PER_JOB;
+        return switch (Workload.jobOf(lease.record())) {
+            case SUCCEEDS -> isPostponed ? Action.POSTPONE : Action.ACKNOWLEDGE;
+            case FAILS_ONCE -> lease.attempt() == 1 ? Action.RELEASE : Action.ACKNOWLEDGE;
+            case ALWAYS_FAILS -> Action.RELEASE;
+            case IS_REJECTED -> group == Feature.SQS_CONSUMER ? Action.RELEASE : Action.REJECT;
+            case IS_DEFERRED -> isNative ? Action.DEFER : Action.ACKNOWLEDGE;
+        };
     }
 
     /** Copies the source to the target exactly once. */

@@ -36,8 +36,10 @@ public final class Workload {
     public static final List<String> TOPICS = List.of(SOURCE, TARGET);
     public static final int INITIAL_PARTITIONS = 3;
 
-    /** The names of the share groups. */
-    public static final List<Feature> QUEUES = List.of(Feature.NATIVE_QUEUE, Feature.KAFKA_QUEUE);
+    /** The share groups; see {@link #groupOf}. */
+    public static final List<Feature> QUEUES = List.of(Feature.NATIVE_QUEUE, Feature.KAFKA_QUEUE, Feature.SQS_CONSUMER);
+
+    public static final int LEASE_MILLIS = 4_000;
 
     /** The names of the consumer groups. */
     public static final List<Feature> GROUPS =
@@ -80,6 +82,11 @@ public final class Workload {
 
     public Workload(Plan plan) {
         this.plan = plan;
+    }
+
+    /** Returns the name of a share group. An SQS queue is one topic, and its group has the topic's name. */
+    public static String groupOf(Feature queue) {
+        return queue == Feature.SQS_CONSUMER ? TARGET : queue.name();
     }
 
     public void exercised(Feature feature) {

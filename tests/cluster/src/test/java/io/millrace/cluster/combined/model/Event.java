@@ -1,5 +1,6 @@
 package io.millrace.cluster.combined.model;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -14,6 +15,9 @@ public sealed interface Event {
 
     /** The prefix of the idle topics. Each has one partition, which is written once and never read. */
     String IDLE_PREFIX = "idle-";
+
+    /** The delay of {@link Action#POSTPONE}. */
+    Duration POSTPONEMENT = Duration.ofSeconds(1);
 
     enum WriteKind {
         PLAIN,
@@ -33,6 +37,8 @@ public sealed interface Event {
         ACKNOWLEDGE,
         RELEASE,
         REJECT,
+        /** A release for {@link Event#POSTPONEMENT} that uses no retry. */
+        POSTPONE,
         /** A release with a delay that outlasts the run. */
         DEFER
     }
@@ -92,8 +98,15 @@ public sealed interface Event {
     /** A reader that must get all records, in order. */
     record Subscribed(String reader) implements Event {}
 
-    /** A share group. It is fair if priorities or fairness keys protect the healthy tenant. */
-    record QueueCreated(String group, boolean keyOrder, boolean fair, boolean kafka, int retriesMax) implements Event {}
+    /**
+     * A share group.
+     *
+     * @param fair whether priorities or fairness keys protect the healthy tenant
+     * @param idempotent whether its protocol also confirms the settlement of a job that was finished in another way
+     */
+    record QueueCreated(
+            String group, boolean keyOrder, boolean fair, boolean idempotent, int retriesMax, Set<String> topics)
+            implements Event {}
 
     /**
      * A record that any kind of reader has received.

@@ -155,7 +155,7 @@ class ModelTest {
 
     @Test
     void queueCountsTheJobsThatItHasLost() {
-        add(new QueueCreated("queue", false, false, false, 1));
+        add(new QueueCreated("queue", false, false, false, 1, Set.of(topic)));
         write(1, "a");
         settle(1, Action.ACKNOWLEDGE);
         write(2, "a");
@@ -301,7 +301,7 @@ class ModelTest {
 
     @Test
     void queueFinishesEachJobOnce() {
-        add(new QueueCreated("queue", false, false, false, 1));
+        add(new QueueCreated("queue", false, false, false, 1, Set.of(topic)));
         write(1, "a");
         settle(1, Action.RELEASE);
         assertBroken(Rule.QUEUE_PROGRESS);
@@ -313,8 +313,36 @@ class ModelTest {
     }
 
     @Test
+    void queueNeedsOnlyTheJobsOfItsTopics() {
+        add(new QueueCreated("queue", false, false, true, 1, Set.of("another")));
+        write(1, "a");
+        assertBroken();
+    }
+
+    @Test
+    void postponedJobMustBeDeliveredAgain() {
+        add(new QueueCreated("queue", false, false, false, 1, Set.of(topic)));
+        write(1, "a");
+        settle(1, Action.POSTPONE);
+        assertBroken(Rule.QUEUE_PROGRESS);
+        settle(1, Action.ACKNOWLEDGE);
+        assertBroken();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void postponedJobWaitsForItsDelay(boolean isEarly) {
+        add(new QueueCreated("queue", false, false, false, 1, Set.of(topic)));
+        write(1, "a");
+        settle(1, Action.POSTPONE);
+        now += isEarly ? 0 : Event.POSTPONEMENT.toNanos() / 1_000;
+        add(new Settled(read("queue", 1, at(1)), 1, 2, Action.ACKNOWLEDGE));
+        assertBroken(isEarly ? new Rule[] {Rule.QUEUE_REPEAT} : new Rule[0]);
+    }
+
+    @Test
     void queueKeepsTheOrderOfAKey() {
-        add(new QueueCreated("queue", true, false, false, 1));
+        add(new QueueCreated("queue", true, false, false, 1, Set.of(topic)));
         write(1, "a");
         write(2, "a");
         settle(2, Action.ACKNOWLEDGE);
@@ -325,7 +353,7 @@ class ModelTest {
     @ParameterizedTest
     @ValueSource(ints = {QueueChecks.OVERTAKES_MAX, QueueChecks.OVERTAKES_MAX + 1})
     void healthyTenantWaitsForABoundedNumberOfDeliveries(int others) {
-        add(new QueueCreated("queue", false, true, false, 1));
+        add(new QueueCreated("queue", false, true, false, 1, Set.of(topic)));
         add(new Calm());
         write(0, "healthy");
         scan(0);
@@ -341,7 +369,7 @@ class ModelTest {
     @ParameterizedTest
     @ValueSource(ints = {QueueChecks.BACKLOG_MIN - 1, QueueChecks.BACKLOG_MIN})
     void fairnessMustJudgeJobsThatHadABacklogBeforeThem(int backlog) {
-        add(new QueueCreated("queue", false, true, false, 1));
+        add(new QueueCreated("queue", false, true, false, 1, Set.of(topic)));
         add(new Calm());
         add(new Required(Rule.FAIRNESS, "queue", 1));
         LongStream.range(0, backlog).forEach(id -> write(id, "noisy"));
@@ -357,7 +385,7 @@ class ModelTest {
     void fullQueueMayDeliverOnlyEarlierJobsBeforeAHealthyOne(boolean othersAreEarlier) {
         int others = QueueChecks.OVERTAKES_MAX + 1;
         int healthy = othersAreEarlier ? others : 0;
-        add(new QueueCreated("queue", false, true, false, 1));
+        add(new QueueCreated("queue", false, true, false, 1, Set.of(topic)));
         add(new Calm());
         add(new QueueFull("queue", false));
         LongStream.rangeClosed(0, others).forEach(id -> write(id, id == healthy ? "healthy" : "noisy"));

@@ -21,6 +21,7 @@ import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
 /**
@@ -36,6 +37,9 @@ final class QueueChecks {
 
     /** With fairness alone, each of the other tenants gets a turn for each healthy job. */
     private static final int OTHER_TENANTS = 10;
+
+    /** The brokers' clocks are coarser than the history's. */
+    private static final long CLOCK_ERROR_MICROS = 100_000;
 
     /** A record of the queue. The id distinguishes the records that have had the same offset in different epochs. */
     private record Job(Position position, long id) {}
@@ -74,6 +78,9 @@ final class QueueChecks {
     void run() {
         Map<ExpectedLog.Key, Long> keyBusyUntil = new HashMap<>();
         for (Entry entry : log.entries.values()) {
+            if (!queue.topics().contains(entry.position().topic())) {
+                continue;
+            }
             Job job = new Job(entry.position(), entry.write().id());
             List<Timed<Settled>> attempts = byJob.getOrDefault(job, List.of());
             Set<Long> deadLetters = deadLetterOffsets.getOrDefault(job, Set.of());
@@ -89,6 +96,7 @@ final class QueueChecks {
                         Rule.QUEUE_PROGRESS,
                         queue.group() + " has not finished " + entry + " after " + attempts.size() + " deliveries");
             }
+            checkPostponements(entry, attempts, confirmed);
             if (queue.keyOrder()) {
                 checkKeyOrder(entry, attempts, confirmed, keyBusyUntil);
             }
@@ -140,10 +148,10 @@ final class QueueChecks {
         return attempts.stream().anyMatch(timed -> timed.event().action() == action);
     }
 
-    /** Kafka's protocol also confirms the settlement of an expired lease, if the job has been finished in another way. */
+    /** Kafka and SQS also confirm the settlement of an expired lease, if the job has been finished in another way. */
     private boolean hasTakenEffect(Timed<Settled> timed, Entry entry, List<Timed<Settled>> attempts, boolean isDead) {
         Long at = confirmedAt.get(timed.at());
-        if (at == null || !queue.kafka()) {
+        if (at == null || !queue.idempotent()) {
             return at != null;
         }
         Settled settled = timed.event();
@@ -175,6 +183,20 @@ final class QueueChecks {
             view.broken(
                     Rule.QUEUE_REPEAT,
                     queue.group() + " has finished " + entry + " twice; dead letters: " + deadLetters);
+        }
+    }
+
+    private void checkPostponements(Entry entry, List<Timed<Settled>> attempts, List<Timed<Settled>> confirmed) {
+        for (Timed<Settled> first : confirmed) {
+            long dueAt = first.at() + TimeUnit.MICROSECONDS.convert(Event.POSTPONEMENT) - CLOCK_ERROR_MICROS;
+            if (first.event().action() == Action.POSTPONE
+                    && attempts.stream()
+                            .map(Timed::event)
+                            .anyMatch(next -> next.attempt() > first.event().attempt()
+                                    && next.delivery().since() > first.at()
+                                    && next.delivery().since() < dueAt)) {
+                view.broken(Rule.QUEUE_REPEAT, queue.group() + " has delivered " + entry + " while it was postponed");
+            }
         }
     }
 

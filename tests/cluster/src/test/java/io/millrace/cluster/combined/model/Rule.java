@@ -18,7 +18,7 @@ public enum Rule {
     ROUTING,
     /** A group gets every record, and none again after its commit. */
     GROUP_DELIVERY,
-    /** A finished job is not delivered again. */
+    /** A finished job is not delivered again, and a postponed one not before its time. */
     QUEUE_REPEAT,
     /** With key order, a job waits for the earlier ones with its key. */
     QUEUE_ORDER,
