@@ -38,7 +38,9 @@ updates:
         versions: ["[10.26.5,10.26.10)", "[10.27.0,10.27.3)", "[10.28.0,10.28.2)"]
 
   - package-ecosystem: npm
-    directories: [/.ci/eslint, /tests/cluster/console, /tests/cluster/kafka, /tests/cluster/schemas, /samples/node]
+    directories:
+      [/.ci/eslint, /tests/cluster/console, /tests/cluster/kafka, /tests/cluster/schemas, /samples/node,
+       /samples/sqs-consumer]
     schedule:
       interval: monthly
     groups:

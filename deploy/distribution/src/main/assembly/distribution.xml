@@ -47,6 +47,8 @@
         <exclude>deploy/compose/secrets/**</exclude>
         <exclude>samples/**/target/**</exclude>
         <exclude>samples/**/node_modules/**</exclude>
+        <exclude>samples/**/.venv/**</exclude>
+        <exclude>samples/**/__pycache__/**</exclude>
       </excludes>
       <fileMode>0644</fileMode>
       <directoryMode>0755</directoryMode>

@@ -113,6 +113,12 @@ class DocumentationTest {
         assertThat(between(read(ROOT.resolve("README.md")), "```java\n", "```")).isEqualTo(region.stripIndent());
     }
 
+    @Test
+    void sqsGuideShowsTheCelerySample() throws IOException {
+        assertThat(read(ROOT.resolve("docs/guides/coming-from-sqs.md")))
+                .contains("```python\n" + read(ROOT.resolve("samples/celery/tasks.py")) + "```");
+    }
+
     private static List<Path> filesIn(Path directory, String suffix) throws IOException {
         List<Path> files = new ArrayList<>();
         try (Stream<Path> entries = Files.list(directory)) {
