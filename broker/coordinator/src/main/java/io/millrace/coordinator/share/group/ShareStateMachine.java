@@ -51,6 +51,7 @@ import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.LongPredicate;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -82,6 +83,8 @@ public final class ShareStateMachine
 
     /** Tests a topic id. A topic that is newer than this broker's metadata does not count as deleted. */
     private LongPredicate isDeleted = topicId -> false;
+
+    private Predicate<String> isTopicName = name -> false;
 
     public ShareStateMachine(ShareLimits limits, int brokerId) {
         this.context = new ShareContext(limits);
@@ -466,6 +469,7 @@ public final class ShareStateMachine
             ClusterMetadata metadata, long nowMillis) {
         context.setNowMillis(nowMillis + wallOffsetMillis);
         isDeleted = metadata.deletedTopicIds();
+        isTopicName = metadata.topics()::containsKey;
         context.setRole(metadata.role());
         context.setGaps(metadata.offsetGaps());
         for (ShareGroup group : groups.values()) {
@@ -511,7 +515,8 @@ public final class ShareStateMachine
             group.expire();
             group.advance();
             index.update(group);
-            if (group.hasExpired()) {
+            // The group with a topic's name stores the attributes of an SQS queue, even before the first receive.
+            if (group.hasExpired() && !isTopicName.test(name)) {
                 delete(group);
             }
         }

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.common.memory.MemoryPool;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareCommand.Action;
 import io.millrace.coordinator.format.SharePortableState;
@@ -59,6 +60,7 @@ import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -188,6 +190,25 @@ class ShareStateMachineTest {
         advance(ShareGroup.UNUSED_MILLIS_MAX);
         assertThat(send(ShareCommands.describe("g"))).matches(ShareReply::hasDescribed);
         assertThat(machine.capacities().get(0).used() / GroupMemory.GROUP_BYTES).isOne();
+    }
+
+    @Test
+    void groupOfAQueueThatWasNeverReadKeepsItsSettingsUntilTheTopicIsDeleted() {
+        var topic = new TopicMetadata("jobs", 5, new UUID(0, 5), 1, List.of(List.of(1)));
+        collect(machine.metadataChanged(withTopics(Map.of("jobs", topic)), now));
+        send(ShareCommands.alter("jobs", Map.of("lease.ms", "600000")));
+
+        advance(2 * ShareGroup.UNUSED_MILLIS_MAX);
+        assertThat(groupNames()).containsExactly("jobs");
+
+        collect(machine.metadataChanged(withTopics(Map.of()), now));
+        advance(ShareGroup.UNUSED_MILLIS_MAX);
+        assertThat(groupNames()).isEmpty();
+    }
+
+    private static ClusterMetadata withTopics(Map<String, TopicMetadata> topics) {
+        return new ClusterMetadata(
+                Optional.empty(), 0, OptionalInt.empty(), new TreeMap<>(), new TreeSet<>(), new TreeMap<>(topics), 9);
     }
 
     @Test
