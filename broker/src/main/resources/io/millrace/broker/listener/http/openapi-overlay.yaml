@@ -130,6 +130,7 @@ paths:
   /api/v1/configuration: {get: {tags: [process], operationId: configuration}}
   /api/v1/disk: {get: {tags: [process], operationId: disk}}
   /api/v1/topics/{topic}: {get: {operationId: topic}}
+  /api/v1/scheduled/{message}/record: {get: {operationId: scheduledRecord}}
   # RPCs that differ in HTTP.
   /api/v1/features: {get: {operationId: features}}
   /api/v1/actions/abort-transaction: {post: {operationId: abortTransaction}}
@@ -191,7 +192,6 @@ components:
     # Additions to generated schemas.
     millrace.v1.GetIdentityResponse: {properties: {mechanism: {enum: [password, certificate, token, none]}}}
     millrace.v1.UserListing: {properties: {mechanisms: {items: {enum: [SCRAM-SHA-256, SCRAM-SHA-512]}}}}
-    millrace.v1.ScheduledMessage: {properties: {record: {type: "null", description: Only gRPC returns records}}}
     ProbeEndpoints.Alive: {properties: {status: {const: UP}}}
     ProbeEndpoints.Ready: {properties: {status: {enum: [READY, NOT_READY]}}}
     ErrorResponses.ErrorBody: {properties: {reason: {pattern: "^[A-Z_]+$"}, message: {minLength: 1}}}
