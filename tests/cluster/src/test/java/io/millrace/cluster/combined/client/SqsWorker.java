@@ -86,7 +86,8 @@ final class SqsWorker implements Protocol.Worker {
 
     /** The model needs the record's position, which SQS does not report. It is taken from the receipt handle. */
     private ConsumerRecord recordOf(JsonNode message, String handle) {
-        ByteBuffer position = ByteBuffer.wrap(Base64.getUrlDecoder().decode(handle)).position(HANDLE_PREFIX_BYTES);
+        ByteBuffer position =
+                ByteBuffer.wrap(Base64.getUrlDecoder().decode(handle)).position(HANDLE_PREFIX_BYTES);
         List<Header> headers = message.path("MessageAttributes").properties().stream()
                 .map(attribute -> new Header(
                         attribute.getKey(),
