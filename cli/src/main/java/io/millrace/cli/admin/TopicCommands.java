@@ -117,7 +117,7 @@ public final class TopicCommands implements Runnable {
             sqs.receive.wait.seconds                   SQS: the wait of a receive
             sqs.max.message.bytes                      SQS: the size limit of a message
             sqs.content.deduplication                  SQS: identify FIFO messages by body
-            sqs.tags                                   SQS: the tags, as JSON
+            sqs.tags                                   SQS: the tags, as KEY=VALUE,...
             sqs.created.seconds                        SQS: the time of creation
             sqs.modified.seconds                       SQS: the time of the last change
             * The broker configuration can change this default for new topics.

@@ -256,8 +256,11 @@ public final class TopicSetting {
             "sqs.content.deduplication",
             BOOLEAN,
             "Whether the hash of its body identifies a FIFO message that is sent with SQS and has no id.");
-    public static final Setting<String> SQS_TAGS = defineSince(
-            FeatureRange.QUEUE_OPERATIONS_LEVEL, "sqs.tags", TEXT, "The tags of the SQS queue, as a JSON object.");
+    public static final Setting<List<String>> SQS_TAGS = defineSince(
+            FeatureRange.QUEUE_OPERATIONS_LEVEL,
+            "sqs.tags",
+            listOf("KEY=VALUE", "(?:[^=%]|%\\p{XDigit}{2})++=(?:[^=%]|%\\p{XDigit}{2})*+"),
+            "The tags of the SQS queue. Keys and values are URL-encoded.");
     public static final Setting<Long> SQS_CREATED_SECONDS = defineSince(
             FeatureRange.QUEUE_OPERATIONS_LEVEL,
             "sqs.created.seconds",

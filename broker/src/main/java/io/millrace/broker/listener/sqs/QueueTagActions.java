@@ -1,8 +1,11 @@
 package io.millrace.broker.listener.sqs;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.millrace.controller.setting.TextType;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.requests.admin.AdminApi;
+import java.net.URLDecoder;
+import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
@@ -10,6 +13,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,20 +64,22 @@ final class QueueTagActions {
                                 + " start with aws:, and a value has up to 256. Use letters, digits, spaces and _ . : / = + - @");
             }
         });
-        return new String(SqsJson.write(new TreeMap<>(tags)), StandardCharsets.UTF_8);
+        return new TreeMap<>(tags)
+                .entrySet().stream()
+                        .map(tag -> URLEncoder.encode(tag.getKey(), StandardCharsets.UTF_8) + "="
+                                + URLEncoder.encode(tag.getValue(), StandardCharsets.UTF_8))
+                        .collect(Collectors.joining(","));
     }
 
-    /** Another protocol can store any text in the setting. If it is not a JSON object, the queue has no tags. */
     private static Map<String, String> tagsOf(SqsQueue queue) {
-        byte[] json = queue.settings().getOrDefault(SqsQueue.TAGS, "{}").getBytes(StandardCharsets.UTF_8);
-        try {
-            Map<?, ?> stored = SqsJson.read(json, Map.class);
-            Map<String, String> tags = new TreeMap<>();
-            stored.forEach((key, value) -> tags.put(String.valueOf(key), String.valueOf(value)));
-            return tags;
-        } catch (SqsException malformed) {
-            return new TreeMap<>();
+        Map<String, String> tags = new TreeMap<>();
+        for (String tag : TextType.elements(queue.settings().getOrDefault(SqsQueue.TAGS, ""))) {
+            int separator = tag.indexOf('=');
+            tags.put(
+                    URLDecoder.decode(tag.substring(0, separator), StandardCharsets.UTF_8),
+                    URLDecoder.decode(tag.substring(separator + 1), StandardCharsets.UTF_8));
         }
+        return tags;
     }
 
     private CompletionStage<?> tagQueue(TagQueueRequest request, SqsCall call) {

@@ -322,4 +322,18 @@ class SqsQueueTest extends SqsTestBase {
         assertThat(sqs.listQueueTags(request -> request.queueUrl(url)).tags())
                 .isEqualTo(Map.of("b", "", "größe", "x y"));
     }
+
+    @Test
+    void queueKeepsTheLargestSetOfTags() {
+        Map<String, String> tags = IntStream.range(10, 60)
+                .boxed()
+                .collect(Collectors.toMap(i -> " a=b+" + i + "k".repeat(121), i -> "=" + "v".repeat(254) + " "));
+
+        String url = sqs.createQueue(request -> request.queueName("many-tags").tags(tags))
+                .queueUrl();
+        assertThat(sqs.listQueueTags(request -> request.queueUrl(url)).tags()).isEqualTo(tags);
+
+        sqs.untagQueue(request -> request.queueUrl(url).tagKeys(tags.keySet()));
+        assertThat(sqs.listQueueTags(request -> request.queueUrl(url)).tags()).isEmpty();
+    }
 }
