@@ -11,11 +11,11 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * The decision which records {@code retention.share.groups} deletes. Pure, and not thread-safe.
+ * The logic that selects the records that {@code retention.share.groups} deletes. Pure, and not thread-safe.
  *
  * <p>A record is deleted only if two consecutive checks have found it finished by all groups. The time between them
- * lets a standby or a mirror copy a record that was finished at once. Whatever is unknown keeps the records, and starts
- * that time again.
+ * lets a standby or a mirror copy a record that was finished at once. If a check lacks the offset of a group, the
+ * partition keeps its records, and needs two more checks before the next deletion.
  */
 final class ShareRetentionPlanner {
     /**

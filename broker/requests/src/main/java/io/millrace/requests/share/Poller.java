@@ -29,9 +29,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One call of {@link ShareApi#poll}, as a series of {@link Acquisition}s. A coordinator waits only briefly, because it
- * does not notice when a caller has gone away. A message that arrives between two acquisitions is tracked, so the next
- * one gets it at once. Each acquisition checks the caller's rights and reads the metadata again, and has its own
- * member id. One stage at a time accesses the fields.
+ * does not notice when a caller has gone away. If a message arrives between two acquisitions, the next one gets it at
+ * once. Each acquisition checks the caller's rights and reads the metadata again, and has its own member id.
+ *
+ * <p>A short poll can end before the group has scanned a message that was just sent. If it finds nothing, it therefore
+ * makes a last acquisition, which waits until the group has scanned up to the topic's end offsets.
+ *
+ * <p>Not thread-safe. Each step starts after the previous one has completed.
  */
 final class Poller {
     /** After a shorter wait, an empty result may only mean that the group has not scanned the log yet. */

@@ -3,8 +3,8 @@ package io.millrace.requests.share;
 import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.coordinator.transfer.PartitionReader;
-import io.millrace.errors.RequestError;
 import io.millrace.node.capacity.PerOwner;
 import io.millrace.node.routing.RequestListener;
 import io.millrace.node.security.quota.RateQuota;
@@ -68,10 +68,7 @@ public record ShareBackend(
     void requireQueueOperations(String feature) {
         int level = topics.metadata().featureLevel();
         if (level < FeatureRange.QUEUE_OPERATIONS_LEVEL) {
-            throw new RequestError.PolicyViolation(feature + " needs feature level "
-                            + FeatureRange.QUEUE_OPERATIONS_LEVEL + ", but the cluster has level " + level
-                            + "; upgrade all brokers, and run `millrace cluster features upgrade`")
-                    .asException();
+            throw ShareSettings.featureLevelTooLow(feature, level);
         }
     }
 

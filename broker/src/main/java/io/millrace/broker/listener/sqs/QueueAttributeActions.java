@@ -17,7 +17,6 @@ import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -28,7 +27,6 @@ import org.jspecify.annotations.Nullable;
 
 /** The actions GetQueueAttributes, SetQueueAttributes and ListDeadLetterSourceQueues. */
 final class QueueAttributeActions {
-    private static final int PAGE_SIZE_MAX = 1_000;
 
     private static final Set<String> FROM_GROUP = Set.of(
             QueueAttributes.VISIBILITY_TIMEOUT,
@@ -134,7 +132,7 @@ final class QueueAttributeActions {
     private CompletionStage<?> setQueueAttributes(SetQueueAttributesRequest request, SqsCall call) {
         String name = QueueResolver.nameOf(request.queueUrl());
         if (request.attributes().isEmpty()) {
-            throw SqsError.MISSING_PARAMETER.exception("The request must contain the parameter Attributes.");
+            throw SqsParameters.missing("Attributes");
         }
         QueueAttributes attributes = new QueueAttributes(name, request.attributes());
         apis.access().require(call.caller(), Operation.ALTER_CONFIGS, Resource.topic(name));
@@ -165,21 +163,16 @@ final class QueueAttributeActions {
                 .thenAccept(altered -> {});
     }
 
-    /** The token is the last name of the previous page. A group without a topic of its name is not a queue. */
+    /** A group without a topic of its name is not a queue. */
     private CompletionStage<ListSourcesResponse> listSources(ListSourcesRequest request, SqsCall call) {
         String target = QueueResolver.nameOf(request.queueUrl());
-        int pageSize = SqsParameters.inRange(
-                "MaxResults", Objects.requireNonNullElse(request.maxResults(), PAGE_SIZE_MAX), 1, PAGE_SIZE_MAX);
-        String after = Objects.requireNonNullElse(request.nextToken(), "");
+        int pageSize = SqsParameters.pageSize(request.maxResults());
         Executor executor = groups.executorOfCall();
         return queues.byName(target, call)
                 .thenComposeAsync(found -> groupsWithTarget(target, call), executor)
                 .thenComposeAsync(
-                        sources -> apis.admin().listTopicNames(sources::contains, after, pageSize + 1, call.caller()),
-                        executor)
-                .thenApply(names -> new ListSourcesResponse(
-                        names.stream().limit(pageSize).map(call::queueUrl).toList(),
-                        names.size() > pageSize ? names.get(pageSize - 1) : null));
+                        sources -> queues.list(sources::contains, request.nextToken(), pageSize, call), executor)
+                .thenApply(page -> new ListSourcesResponse(page.queueUrls(), page.nextToken()));
     }
 
     private CompletionStage<Set<String>> groupsWithTarget(String target, SqsCall call) {

@@ -77,7 +77,6 @@ final class QueueAttributes {
     private static final String DEAD_LETTER_HEADERS = "dead.letter.headers";
 
     private static final int RETENTION_SECONDS_MAX = 14 * 24 * 60 * 60;
-    private static final int VISIBILITY_SECONDS_MAX = 12 * 60 * 60;
     private static final int RECEIVE_COUNT_MAX = 1_000;
     private static final int DEFAULT_RECEIVE_COUNT = 10;
     private static final String NO_ENCRYPTION = "Millrace does not encrypt stored messages; encrypt the brokers' disks";
@@ -186,13 +185,16 @@ final class QueueAttributes {
                         SqsQueue.MESSAGE_BYTES,
                         String.valueOf(addNumber(name, value, 1024, SqsQueue.MESSAGE_BYTES_MAX)));
             case RECEIVE_WAIT ->
-                topicSettings.put(SqsQueue.RECEIVE_WAIT_SECONDS, String.valueOf(addNumber(name, value, 0, 20)));
+                topicSettings.put(
+                        SqsQueue.RECEIVE_WAIT_SECONDS,
+                        String.valueOf(addNumber(name, value, 0, SqsQueue.WAIT_SECONDS_MAX)));
             case RETENTION ->
                 topicSettings.put(
                         RETENTION_MILLIS, String.valueOf(1000L * addNumber(name, value, 60, RETENTION_SECONDS_MAX)));
             case VISIBILITY_TIMEOUT ->
                 groupSettings.put(
-                        LEASE_MILLIS, String.valueOf(1000L * addNumber(name, value, 0, VISIBILITY_SECONDS_MAX)));
+                        LEASE_MILLIS,
+                        String.valueOf(1000L * addNumber(name, value, 0, SqsQueue.VISIBILITY_SECONDS_MAX)));
             case REDRIVE_POLICY -> addRedrivePolicy(value);
             case FIFO_QUEUE ->
                 require(

@@ -16,9 +16,13 @@ import java.util.concurrent.Executor;
 /**
  * The access to the share groups of queues. Thread-safe.
  *
- * <p>A topic and its group cannot change atomically. A group can be missing, or be left over from a deleted topic. The
- * group therefore has a stamp: the {@code sqs.created.seconds} of the topic for which its settings were written. To
- * compare the two, read the group first. The topic is then at least as new as the stamp.
+ * <p>A topic and its group cannot change atomically. A group can be missing, or be left over from a deleted topic of
+ * the same name. To detect that, CreateQueue gives the topic a <i>stamp</i>, which is the setting
+ * {@code sqs.created.seconds}. It copies the stamp to the group together with the queue's attributes. The queue is
+ * complete if the two stamps are equal. A topic that another protocol has created has no stamp, and is always complete.
+ *
+ * <p>To compare the stamps, read the group first. Otherwise, the queue could be recreated between the two reads, and
+ * the caller would overwrite the new queue's group with the stamp of the deleted topic.
  */
 final class QueueGroups {
     static final String STAMP = SqsQueue.CREATED_SECONDS;

@@ -1,7 +1,6 @@
 package io.millrace.broker.listener.sqs;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.millrace.requests.admin.AdminApi;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;
@@ -9,8 +8,6 @@ import org.jspecify.annotations.Nullable;
 
 /** The actions GetQueueUrl and ListQueues. */
 final class QueueLookupActions {
-    private static final int PAGE_SIZE_MAX = 1_000;
-
     record GetQueueUrlRequest(@Nullable String queueName) {}
 
     record GetQueueUrlResponse(String queueUrl) {}
@@ -22,11 +19,9 @@ final class QueueLookupActions {
     record ListQueuesResponse(
             @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> queueUrls, @Nullable String nextToken) {}
 
-    private final AdminApi admin;
     private final QueueResolver queues;
 
-    QueueLookupActions(AdminApi admin, QueueResolver queues) {
-        this.admin = admin;
+    QueueLookupActions(QueueResolver queues) {
         this.queues = queues;
     }
 
@@ -41,15 +36,10 @@ final class QueueLookupActions {
                 .thenApply(queue -> new GetQueueUrlResponse(call.queueUrl(queue.name())));
     }
 
-    /** The token is the last name of the previous page. */
     private CompletionStage<ListQueuesResponse> listQueues(ListQueuesRequest request, SqsCall call) {
-        int pageSize = SqsParameters.inRange(
-                "MaxResults", Objects.requireNonNullElse(request.maxResults(), PAGE_SIZE_MAX), 1, PAGE_SIZE_MAX);
+        int pageSize = SqsParameters.pageSize(request.maxResults());
         String prefix = Objects.requireNonNullElse(request.queueNamePrefix(), "");
-        String after = Objects.requireNonNullElse(request.nextToken(), "");
-        return admin.listTopicNames(name -> name.startsWith(prefix), after, pageSize + 1, call.caller())
-                .thenApply(names -> new ListQueuesResponse(
-                        names.stream().limit(pageSize).map(call::queueUrl).toList(),
-                        names.size() > pageSize ? names.get(pageSize - 1) : null));
+        return queues.list(name -> name.startsWith(prefix), request.nextToken(), pageSize, call)
+                .thenApply(page -> new ListQueuesResponse(page.queueUrls(), page.nextToken()));
     }
 }

@@ -2,16 +2,22 @@ package io.millrace.broker.listener.sqs;
 
 import io.millrace.requests.admin.AdminApi;
 import io.millrace.requests.admin.TopicSummary;
+import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The lookup of queues. It requires {@code DESCRIBE} on the topic, which the rights to read and to write imply. Each
- * method can throw or fail with {@code QueueDoesNotExist}. Thread-safe.
+ * The lookup of queues. It requires {@code DESCRIBE} on the topic, which the rights to read and to write imply. The
+ * lookup of one queue can fail with {@code QueueDoesNotExist}. Thread-safe.
  */
 final class QueueResolver {
+    /** @param nextToken the last name of this page, or null if no page follows */
+    record Page(List<String> queueUrls, @Nullable String nextToken) {}
+
     private final AdminApi admin;
 
     QueueResolver(AdminApi admin) {
@@ -43,6 +49,14 @@ final class QueueResolver {
     /** Finds a queue with all changes that any broker has acknowledged. That costs a request to the metadata leader. */
     CompletionStage<SqsQueue> current(String name, SqsCall call) {
         return admin.findTopic(name, true, call.caller()).thenApply(topic -> queue(name, topic));
+    }
+
+    /** Returns a page of the selected queues that the caller may describe, in the order of their names. */
+    CompletionStage<Page> list(Predicate<String> isSelected, @Nullable String token, int pageSize, SqsCall call) {
+        return admin.listTopicNames(isSelected, Objects.requireNonNullElse(token, ""), pageSize + 1, call.caller())
+                .thenApply(names -> new Page(
+                        names.stream().limit(pageSize).map(call::queueUrl).toList(),
+                        names.size() > pageSize ? names.get(pageSize - 1) : null));
     }
 
     private static SqsQueue queue(String name, Optional<TopicSummary> found) {

@@ -78,14 +78,14 @@ final class QueueTagActions {
 
     private CompletionStage<?> tagQueue(TagQueueRequest request, SqsCall call) {
         if (request.tags().isEmpty()) {
-            throw SqsError.MISSING_PARAMETER.exception("The request must contain the parameter Tags.");
+            throw SqsParameters.missing("Tags");
         }
         return change(request.queueUrl(), tags -> tags.putAll(request.tags()), call);
     }
 
     private CompletionStage<?> untagQueue(UntagQueueRequest request, SqsCall call) {
         if (request.tagKeys().isEmpty()) {
-            throw SqsError.MISSING_PARAMETER.exception("The request must contain the parameter TagKeys.");
+            throw SqsParameters.missing("TagKeys");
         }
         return change(request.queueUrl(), tags -> request.tagKeys().forEach(tags::remove), call);
     }

@@ -7,8 +7,8 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * The name of one delivery of a message. It has all that a settlement needs, so any broker can use it. It gives no
- * rights: the caller needs its own, and the lease belongs to the principal that received the message.
+ * The identifier of one delivery of a message. It has all fields of a settlement, so any broker can use it. It is not a
+ * credential: the caller's ACLs are checked, and only the principal that received the message can settle it.
  *
  * @param memberId the holder of the lease
  */

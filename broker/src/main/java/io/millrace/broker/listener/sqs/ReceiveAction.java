@@ -21,7 +21,6 @@ import org.jspecify.annotations.Nullable;
 /** The action ReceiveMessage, which is a poll of the queue's share group. */
 final class ReceiveAction {
     private static final int MESSAGES_MAX = 10;
-    private static final int WAIT_SECONDS_MAX = 20;
 
     /** The limit for the records of a response. The first record may exceed it. */
     private static final int RESPONSE_BYTES_MAX = 1 << 20;
@@ -89,7 +88,8 @@ final class ReceiveAction {
                 queue.name(),
                 SqsParameters.inRange("MaxNumberOfMessages", count, 1, MESSAGES_MAX),
                 RESPONSE_BYTES_MAX,
-                TimeUnit.SECONDS.toMillis(SqsParameters.inRange("WaitTimeSeconds", waitSeconds, 0, WAIT_SECONDS_MAX)),
+                TimeUnit.SECONDS.toMillis(
+                        SqsParameters.inRange("WaitTimeSeconds", waitSeconds, 0, SqsQueue.WAIT_SECONDS_MAX)),
                 visibilityTimeout == null
                         ? OptionalInt.empty()
                         : OptionalInt.of(SettleActions.leaseMillis(visibilityTimeout)),

@@ -21,8 +21,6 @@ import org.jspecify.annotations.Nullable;
  * repeats a call whose response was lost, so the repetition of a successful call must succeed too.
  */
 final class SettleActions {
-    private static final int VISIBILITY_SECONDS_MAX = 12 * 60 * 60;
-
     /** A single request, which has no id, or an entry of a batch, which has no URL. A deletion has no timeout. */
     record Request(
             @Nullable String queueUrl,
@@ -56,7 +54,8 @@ final class SettleActions {
 
     /** Validates the parameter {@code VisibilityTimeout}, and converts it to the duration of a lease. */
     static int leaseMillis(int visibilitySeconds) {
-        return 1_000 * SqsParameters.inRange("VisibilityTimeout", visibilitySeconds, 0, VISIBILITY_SECONDS_MAX);
+        return 1_000
+                * SqsParameters.inRange("VisibilityTimeout", visibilitySeconds, 0, SqsQueue.VISIBILITY_SECONDS_MAX);
     }
 
     private SqsAction<?> single(String name, Operation operation) {
@@ -111,7 +110,7 @@ final class SettleActions {
             ReceiptHandle handle = handleOf(request);
             Integer seconds = request.visibilityTimeout();
             if (seconds == null) {
-                throw SqsError.MISSING_PARAMETER.exception("The request must contain the parameter VisibilityTimeout.");
+                throw SqsParameters.missing("VisibilityTimeout");
             }
             Settlement.Builder renewal = handle.newSettlement(queue.name())
                     .setAction(Settlement.Action.RENEW)

@@ -16,7 +16,7 @@ final class SqsActions {
         List<SqsAction<?>> all = new ArrayList<>();
 
         // Queues
-        all.addAll(new QueueLookupActions(apis.admin(), queues).actions());
+        all.addAll(new QueueLookupActions(queues).actions());
         QueueGroups groups = new QueueGroups(apis.queues(), queues);
         all.addAll(new QueueLifecycleActions(apis, queues, groups).actions());
         all.addAll(new QueueAttributeActions(apis, queues, groups).actions());

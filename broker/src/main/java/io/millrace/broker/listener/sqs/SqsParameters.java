@@ -4,12 +4,14 @@ import org.jspecify.annotations.Nullable;
 
 /** The common checks of request parameters. Each throws an {@link SqsException}. */
 final class SqsParameters {
+    private static final int PAGE_SIZE_MAX = 1_000;
+
     private SqsParameters() {}
 
     /** Returns a parameter that must be neither absent nor empty. */
     static String required(String name, @Nullable String value) {
         if (value == null || value.isEmpty()) {
-            throw SqsError.MISSING_PARAMETER.exception("The request must contain the parameter " + name + ".");
+            throw missing(name);
         }
         return value;
     }
@@ -20,6 +22,15 @@ final class SqsParameters {
             throw invalid(name + " is " + value + ", but must be from " + min + " to " + max + ".");
         }
         return value;
+    }
+
+    /** Returns the number of queues in a page of a listing. */
+    static int pageSize(@Nullable Integer maxResults) {
+        return maxResults == null ? PAGE_SIZE_MAX : inRange("MaxResults", maxResults, 1, PAGE_SIZE_MAX);
+    }
+
+    static SqsException missing(String name) {
+        return SqsError.MISSING_PARAMETER.exception("The request must contain the parameter " + name + ".");
     }
 
     static SqsException invalid(String message) {

@@ -25,6 +25,9 @@ record SqsQueue(String name, long topicId, int partitions, Map<String, String> s
     /** The {@code max.message.bytes} that the record of the largest message needs, with its key and our headers. */
     static final int RECORD_BYTES_MAX = MESSAGE_BYTES_MAX + (32 << 10);
 
+    static final int VISIBILITY_SECONDS_MAX = 12 * 60 * 60;
+    static final int WAIT_SECONDS_MAX = 20;
+
     /** The scheduler's limit. SQS allows only 15 minutes. */
     static final int DELAY_SECONDS_MAX = 365 * 24 * 60 * 60;
 

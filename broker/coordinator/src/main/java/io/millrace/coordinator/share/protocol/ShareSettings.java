@@ -260,7 +260,8 @@ public record ShareSettings(
             null,
             longs(0, Long.MAX_VALUE),
             "0",
-            "Which SQS queue the settings belong to: the same setting of its topic. The SQS listener sets it.");
+            "A copy of the topic's sqs.created.seconds. The SQS listener sets it, and recognizes by it a group that is"
+                    + " left over from a deleted queue. Do not change it.");
 
     /** Must come after the definitions. */
     public static final SettingCatalog CATALOG = new SettingCatalog("share group", DEFINED);
@@ -380,12 +381,17 @@ public record ShareSettings(
         }
         CATALOG.canonical(changes).forEach((name, value) -> {
             if (QUEUE_OPERATIONS_VALUES.getOrDefault(name, any -> false).test(value)) {
-                throw new RequestError.PolicyViolation(name + "=" + value + " needs feature level "
-                                + FeatureRange.QUEUE_OPERATIONS_LEVEL + ", but the cluster has level " + featureLevel
-                                + "; upgrade all brokers, and run `millrace cluster features upgrade`")
-                        .asException();
+                throw featureLevelTooLow(name + "=" + value, featureLevel);
             }
         });
+    }
+
+    /** Returns the error for a feature that needs {@link FeatureRange#QUEUE_OPERATIONS_LEVEL}. */
+    public static ApiException featureLevelTooLow(String feature, int featureLevel) {
+        return new RequestError.PolicyViolation(feature + " needs feature level "
+                        + FeatureRange.QUEUE_OPERATIONS_LEVEL + ", but the cluster has level " + featureLevel
+                        + "; upgrade all brokers, and run `millrace cluster features upgrade`")
+                .asException();
     }
 
     /** Returns whether a change sets dead.letter.topic or turns on copying, which makes its caller their author. */
