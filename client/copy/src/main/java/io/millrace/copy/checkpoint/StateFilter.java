@@ -5,6 +5,7 @@ import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.Route;
 import io.millrace.protocol.v1.ShareGroupBackup;
+import io.millrace.protocol.v1.ShareGroupBackupOrBuilder;
 import io.millrace.protocol.v1.StateEntry;
 import java.util.Map;
 import java.util.Optional;
@@ -78,8 +79,13 @@ public record StateFilter(
                 .map(it -> it.toBuilder().setEndOffset(end(it.getTopic(), it.getPartition())))
                 .filter(it -> it.getEndOffset() > 0)
                 .forEach(kept::addLanes);
-        int parts = kept.getCursorsCount() + kept.getMessagesCount() + kept.getLanesCount();
-        return allTopics || parts > 0 ? Optional.of(kept) : Optional.empty();
+        // The group with a topic's name stores the attributes of an SQS queue, even before the first receive.
+        boolean isOfUnreadQueue = countParts(saved) == 0 && has(saved.getGroup());
+        return allTopics || countParts(kept) > 0 || isOfUnreadQueue ? Optional.of(kept) : Optional.empty();
+    }
+
+    private static int countParts(ShareGroupBackupOrBuilder group) {
+        return group.getCursorsCount() + group.getMessagesCount() + group.getLanesCount();
     }
 
     private Optional<Route.Builder> route(Route saved) {
