@@ -27,6 +27,9 @@ import io.opentelemetry.sdk.trace.SdkTracerProvider;
 import io.opentelemetry.sdk.trace.export.SimpleSpanProcessor;
 import java.io.File;
 import java.io.IOException;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -191,6 +194,29 @@ class TracingTest {
             assertThat(append.getParentSpanId().toStringUtf8()).isEqualTo("B".repeat(8));
             assertStages(append);
         }
+    }
+
+    @Test
+    void sqsMessageAttributeContinuesTheTrace() throws Exception {
+        recordInNewTopic("sqs");
+        String body =
+                """
+                {"QueueUrl": "sqs", "MessageBody": "job",
+                 "MessageAttributes": {"traceparent": {"DataType": "String", "StringValue": "00-%s-%s-01"}}}
+                """
+                        .formatted("43".repeat(16), "44".repeat(8));
+        HttpRequest send = HttpRequest.newBuilder(CLUSTER.http(1))
+                .version(HttpClient.Version.HTTP_1_1)
+                .header("X-Amz-Target", "AmazonSQS.SendMessage")
+                .header("Content-Type", "application/x-amz-json-1.0")
+                .POST(HttpRequest.BodyPublishers.ofString(body))
+                .build();
+
+        HttpResponse<String> response = HttpClient.newHttpClient().send(send, HttpResponse.BodyHandlers.ofString());
+
+        assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
+        assertStages(RECEIVER.await(
+                "append sqs", span -> span.getParentSpanId().toStringUtf8().equals("D".repeat(8))));
     }
 
     @Test

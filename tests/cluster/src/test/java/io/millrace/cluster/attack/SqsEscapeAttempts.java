@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.stream.IntStream;
 
-/** The attempts of a hostile tenant to reach bob's queues through the SQS listener, and to crowd out his consumer. */
+/** The attempts of a hostile tenant to reach bob's queues through the SQS listener, and to crowd out bob's polls. */
 final class SqsEscapeAttempts {
     private static final String PRIVATE_QUEUE = "bob-private";
     private static final String ARN_PREFIX = "arn:aws:sqs:us-east-1:000000000000:";
@@ -96,7 +96,7 @@ final class SqsEscapeAttempts {
         }
     }
 
-    /** Eve opens more long polls than the HTTP port has connections. Bob's earlier poll must still get his message. */
+    /** Eve opens more long polls than the HTTP port has connections. Bob's earlier poll must still get its message. */
     void assertLongPollsDisplaceNoOtherClient(ProcessCluster cluster, int polls) throws IOException {
         SqsCall call = (SqsCall) eve.call("sqs/ReceiveMessage");
         List<TenantConnection> flood = IntStream.range(0, polls)
@@ -138,7 +138,7 @@ final class SqsEscapeAttempts {
     /** Returns the receipt handle of the next message, which stays invisible for the rest of the test. */
     private static String receive(Session session) {
         Map<String, Object> message = Await.until(
-                "bob receives his message",
+                "bob's poll receives the message",
                 () -> session.send("sqs/ReceiveMessage", "WaitTimeSeconds = 1").values(),
                 values -> values.containsKey("ReceiptHandle"));
         return Objects.requireNonNull(message.get("ReceiptHandle")).toString();
