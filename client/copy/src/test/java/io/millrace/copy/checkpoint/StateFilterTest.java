@@ -20,7 +20,8 @@ class StateFilterTest {
 
     @Test
     void groupThatReadsOnlyOtherTopicsIsNotRestoredDespiteItsName() {
-        var group = group("jobs").addCursors(ShareGroupBackup.Cursor.newBuilder().setTopic("other"));
+        var group =
+                group("jobs").addCursors(ShareGroupBackup.Cursor.newBuilder().setTopic("other"));
 
         assertThat(onlyJobs.apply(entryOf(group))).isEmpty();
     }
