@@ -29,6 +29,9 @@ final class GroupConfigs {
     /** Kafka's config is a number, so the largest one stands for unlimited retries. */
     private static final String NO_DELIVERY_LIMIT = String.valueOf(Integer.MAX_VALUE);
 
+    /** The setting {@code lease.ms}, whose value 0 has a meaning only for SQS clients. */
+    private static final String LOCK_DURATION = "share.record.lock.duration.ms";
+
     private static final SettingCatalog SETTINGS = KafkaShareAdminApi.SETTINGS;
 
     private final Apis apis;
@@ -88,7 +91,9 @@ final class GroupConfigs {
     }
 
     private static String settingValue(String name, String value) {
-        if (!name.equals(DELIVERY_LIMIT)) {
+        if (name.equals(LOCK_DURATION) && value.matches("0+")) {
+            throw new Refusal(Errors.INVALID_CONFIG, name + " is 0, but must be at least 100.");
+        } else if (!name.equals(DELIVERY_LIMIT)) {
             return value;
         } else if (value.equals(NO_DELIVERY_LIMIT) || value.equals(TextType.UNLIMITED)) {
             return TextType.UNLIMITED;
