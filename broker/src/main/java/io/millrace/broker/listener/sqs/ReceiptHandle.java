@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.sqs;
 
+import io.millrace.protocol.Base64Text;
 import io.millrace.protocol.v1.Settlement;
 import java.nio.ByteBuffer;
 import java.util.Base64;
@@ -22,7 +23,7 @@ record ReceiptHandle(UUID memberId, long topicId, int partition, long offset, in
     static Optional<ReceiptHandle> decode(String text) {
         ByteBuffer bytes;
         try {
-            bytes = ByteBuffer.wrap(Base64.getUrlDecoder().decode(text));
+            bytes = ByteBuffer.wrap(Base64Text.decode(text.replace('-', '+').replace('_', '/')));
         } catch (IllegalArgumentException e) {
             return Optional.empty();
         }
