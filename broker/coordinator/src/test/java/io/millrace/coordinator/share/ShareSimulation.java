@@ -538,7 +538,12 @@ final class ShareSimulation {
         message.heldUntilMillis = message.pollId.equals(member) ? 0 : message.heldUntilMillis;
         settlePolled(member, actionOn(lease, Action.ACKNOWLEDGE), () -> {
             check(!message.deadLettered, message, "was acknowledged as a dead letter");
-            check(lease.deliveryCount() == message.latestCount, message, "was acknowledged after a redelivery");
+            // After a member's lease, the holder can be a poll whose response has not arrived.
+            boolean mayBePolled = !message.pollId.isEmpty() || network.nowMillis() >= message.heldUntilMillis;
+            check(
+                    lease.deliveryCount() == message.latestCount || (!ordered && mayBePolled),
+                    message,
+                    "was acknowledged after a redelivery");
             message.acknowledged = true;
             lateAcknowledgements += leaseMillis == 0 ? 1 : 0;
             close(message);
@@ -565,7 +570,8 @@ final class ShareSimulation {
     }
 
     private void settlePolled(String member, ShareCommand.LeaseAction.Builder action, Runnable onSuccess) {
-        ShareCommand command = ShareCommands.settle(GROUP, member, action).build();
+        ShareCommand command =
+                ShareCommands.settle(GROUP, member, action.setIsPolled(true)).build();
         network.<ShareReply>callUntilDone(respond -> coordinator.handle(command, respond), reply -> {
             if (reply.getSettled().getNotLeased(0).getOffsetsCount() == 0) {
                 onSuccess.run();

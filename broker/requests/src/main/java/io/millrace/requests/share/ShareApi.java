@@ -189,8 +189,13 @@ public final class ShareApi {
                     CompletableFuture.completedFuture(List.of()));
         }
 
-        CompletionStage<Settled> settled =
-                settle(member.group(), member.memberId(), settlements, kafka, acquisition.commandIfAdmitted(), caller);
+        CompletionStage<Settled> settled = settle(
+                member.group(),
+                member.memberId(),
+                settlements,
+                Holder.member(kafka),
+                acquisition.commandIfAdmitted(),
+                caller);
         return new Exchange(
                 settled.thenApply(Settled::errors),
                 memory.releaseOnFailure(() -> settled.thenCompose(it -> acquisition.read(it.acquired()))));
@@ -220,8 +225,29 @@ public final class ShareApi {
      */
     public CompletionStage<List<SettlementError>> settle(
             String group, String memberId, List<Settlement> settlements, boolean kafka, RequestContext caller) {
-        return settle(group, memberId, settlements, kafka, Optional.empty(), caller)
+        return settle(group, memberId, settlements, Holder.member(kafka), Optional.empty(), caller)
                 .thenApply(Settled::errors);
+    }
+
+    /**
+     * Like {@link #settle}, for the deliveries of a {@link #poll}. Unless the group orders keys, an acknowledgement also
+     * finishes a message that a later poll of the same principal holds.
+     */
+    public CompletionStage<List<SettlementError>> settlePolled(
+            String group, String memberId, List<Settlement> settlements, RequestContext caller) {
+        return settle(group, memberId, settlements, Holder.POLL, Optional.empty(), caller)
+                .thenApply(Settled::errors);
+    }
+
+    /** The kind of consumer that holds a lease. Each kind has its own rules for settlements. */
+    private enum Holder {
+        NATIVE_MEMBER,
+        KAFKA_MEMBER,
+        POLL;
+
+        static Holder member(boolean kafka) {
+            return kafka ? KAFKA_MEMBER : NATIVE_MEMBER;
+        }
     }
 
     private record Settled(List<SettlementError> errors, ShareReply.Acquired acquired) {}
@@ -230,7 +256,7 @@ public final class ShareApi {
             String group,
             String memberId,
             List<Settlement> settlements,
-            boolean kafka,
+            Holder holder,
             Optional<ShareCommand.Acquire> acquire,
             RequestContext caller) {
         requireMember(group, memberId, caller);
@@ -246,14 +272,18 @@ public final class ShareApi {
         List<Integer> indexes = new ArrayList<>();
         for (int i = 0; i < settlements.size(); i++) {
             try {
-                actions.add(toAction(settlements.get(i), denied));
+                LeaseAction action = toAction(settlements.get(i), denied);
+                actions.add(
+                        holder == Holder.POLL
+                                ? action.toBuilder().setIsPolled(true).build()
+                                : action);
                 indexes.add(i);
             } catch (ApiException e) {
                 errors.add(new SettlementError(i, settlements.get(i).getOffsetsList(), e.error()));
             }
         }
         return backend.writer(caller)
-                .settle(group, memberId, actions, kafka, acquire, backend.deadline(caller))
+                .settle(group, memberId, actions, holder == Holder.KAFKA_MEMBER, acquire, backend.deadline(caller))
                 .handle((reply, thrown) -> {
                     ApiError error = thrown == null ? new GroupError.LeaseExpired(group) : expected(thrown);
                     for (int i = 0; i < actions.size(); i++) {

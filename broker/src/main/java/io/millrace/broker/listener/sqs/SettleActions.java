@@ -98,7 +98,7 @@ final class SettleActions {
             this.call = call;
         }
 
-        /** As in SQS, an outdated handle has no effect and causes no error. */
+        /** As in SQS, an outdated handle causes no error, although it may have no effect. */
         CompletionStage<Void> delete(Request request) {
             ReceiptHandle handle = handleOf(request);
             return add(handle, handle.newSettlement(queue.name()).setAction(Settlement.Action.ACKNOWLEDGE))
@@ -145,8 +145,7 @@ final class SettleActions {
                 var unused = CompletableFuture.completedFuture(pending.stream()
                                 .map(PendingSettlement::settlement)
                                 .toList())
-                        .thenCompose(all -> shares.settle(
-                                queue.name(), memberId.toString(), all, /* kafka= */ false, call.caller()))
+                        .thenCompose(all -> shares.settlePolled(queue.name(), memberId.toString(), all, call.caller()))
                         .thenAccept(failures -> complete(pending, failures))
                         .exceptionally(thrown -> {
                             pending.forEach(each -> each.wasHeld().completeExceptionally(thrown));

@@ -146,6 +146,20 @@ class ReceiveActionTest extends SqsTestBase {
         assertThat(receiveWithoutWait(queue)).isEmpty();
     }
 
+    /** Otherwise a job that takes longer than its visibility timeout would repeat for as long as a worker is idle. */
+    @Test
+    void earlierHandleDeletesAMessageThatIsInFlightAgain() {
+        String queue = queueWith("job");
+        Message first = receive(queue, request -> request.visibilityTimeout(0)).get(0);
+        Message second = receive(queue).get(0);
+
+        delete(queue, first);
+
+        assertFails(NOT_IN_FLIGHT, () -> changeVisibility(queue, second, 10));
+        changeVisibility(queue, second, 0);
+        assertThat(receiveWithoutWait(queue)).isEmpty();
+    }
+
     @Test
     void visibilityCanBeExtendedShortenedAndEnded() {
         String queue = queueWith("job");

@@ -147,9 +147,13 @@ class SqsSecurityTest {
                         client(AwsSessionCredentials.create(TestBroker.ADMIN, "ignored", TestBroker.ADMIN_PASSWORD));
                 SqsClient alice = alice()) {
             admin.sendMessage(request -> request.queueUrl("visible").messageBody("job"));
+            String earlier = receiveHandle(admin);
+            admin.changeMessageVisibility(request ->
+                    request.queueUrl("visible").receiptHandle(earlier).visibilityTimeout(0));
             String handle = receiveHandle(admin);
-            Runnable delete = () ->
-                    alice.deleteMessage(request -> request.queueUrl("visible").receiptHandle(handle));
+            Runnable delete = () -> List.of(earlier, handle)
+                    .forEach(it -> alice.deleteMessage(
+                            request -> request.queueUrl("visible").receiptHandle(it)));
             var onGroup = allow(AclBinding.Operation.READ, "visible").setResourceType(AclBinding.ResourceType.GROUP);
             for (var missing : List.of(onGroup, allow(AclBinding.Operation.READ, "visible"))) {
                 assertFails("AccessDenied", () -> receiveHandle(alice));

@@ -617,10 +617,7 @@ public final class LeaseManager {
             if (range != null && range.equals(previous)) {
                 continue;
             }
-            if (range != null
-                    && range.delivery().getMemberId().equals(memberId)
-                    && (action.getDeliveryCount() == 0
-                            || action.getDeliveryCount() == range.delivery().getCount())) {
+            if (range != null && maySettle(memberId, action, range.delivery())) {
                 ranges.add(range);
                 previous = range;
             } else {
@@ -639,6 +636,26 @@ public final class LeaseManager {
         }
         int named = action.getOffsetsCount() - otherOffsets.size();
         return new Held(ranges, ascends && named > 0 && named == MessageRange.countMessages(ranges), otherOffsets);
+    }
+
+    /**
+     * Returns whether an action applies to a lease. Besides the holder, an earlier poll of the same principal may
+     * acknowledge the lease of a poll. A poll is not renewed automatically, so a job that takes longer than its lease
+     * would otherwise repeat for as long as another worker is idle. With key order, that would let the next message of
+     * the key start while the holder still processes this one.
+     */
+    private boolean maySettle(String memberId, LeaseAction action, StoredDelivery lease) {
+        int count = action.getDeliveryCount();
+        if (lease.getMemberId().equals(memberId)) {
+            return count == 0 || count == lease.getCount();
+        }
+        return action.getIsPolled()
+                && lease.getIsPolled()
+                && action.getAction() == Action.ACKNOWLEDGE
+                && !state.settings().keyOrdered()
+                && count < lease.getCount()
+                && context.memberKey(ShareContext.memberIdOf(lease.getMemberId()))
+                        .equals(lease.getMemberId());
     }
 
     /** Removes the offsets that a poll may finish after its leases, and adds their ranges to the held ones. */
