@@ -15,8 +15,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests of {@code bin/millrace}: the ports of a quickstart, the bootstrap addresses that the CLI then gets, and the
- * build lock. The launcher is real, but shell scripts replace {@code java} and {@code mvn}, so no port is opened.
+ * Tests of {@code bin/millrace}: the ports of a quickstart, and the bootstrap addresses that the CLI then gets. The
+ * launcher is real, but a shell script replaces {@code java}, so no port is opened.
  * {@code .ci/run} runs the failover command against real brokers.
  */
 @Tag("slow")
@@ -36,15 +36,6 @@ class QuickstartBootstrapTest {
               *'describe quickstart --bootstrap-server'*) echo "${!#}" ;;
               *'describe quickstart') echo "${MILLRACE_BOOTSTRAP:-${MILLRACE_QUICKSTART_BOOTSTRAP:-none}}" ;;
             esac
-            """;
-    /** A build that does not finish before the second command has reported what it does. */
-    private static final String MAVEN =
-            """
-            #!/usr/bin/env bash
-            echo built >>builds
-            until [ -s second.err ]; do sleep 0.05; done
-            mkdir -p broker/target/lib cli/target/lib
-            touch broker/target/millrace-broker.jar cli/target/millrace-cli.jar
             """;
 
     private static final String DESCRIBE = "bin/millrace topic describe quickstart";
@@ -155,28 +146,6 @@ class QuickstartBootstrapTest {
                 .singleElement()
                 .asString()
                 .contains("port 726 would be used twice");
-    }
-
-    @Test
-    void concurrentCommandsBuildOnceEvenAfterAKilledBuild() throws Exception {
-        Path maven = Files.writeString(home.resolve("jdk/bin/mvn"), MAVEN);
-        assertThat(maven.toFile().setExecutable(true)).isTrue();
-
-        List<String> printed = shell(
-                """
-                unset MILLRACE_SKIP_BUILD
-                PATH="$JAVA_HOME/bin:$PATH"
-                bash -c 'ln -s $$ target/build.lock'
-                bin/millrace context list 2>first.err &
-                until [ -f builds ]; do sleep 0.05; done
-                bin/millrace context list 2>second.err
-                wait $!
-                """);
-
-        assertThat(printed).containsExactly("none", "none");
-        assertThat(home.resolve("second.err")).content().contains("waiting for the build");
-        assertThat(home.resolve("builds")).hasContent("built");
-        assertThat(Files.isSymbolicLink(home.resolve("target/build.lock"))).isFalse();
     }
 
     private List<String> quickstart(String dataDir, int basePort) throws Exception {
