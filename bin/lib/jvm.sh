@@ -1,34 +1,21 @@
 # The JVM options of bin/millrace. bin/bench gives the same ones to every JVM that it measures.
 # shellcheck shell=bash
 
-COMMON_FLAGS=(
-  # The default on two cores is 1, and then every CompletableFuture.*Async call starts a new thread.
-  -Djava.util.concurrent.ForkJoinPool.common.parallelism=2
-  # The JDK uses the CPU's AES instructions only in fully optimized code. By default, TLS therefore runs at 20 MB/s
-  # instead of 900 MB/s for its first 60 MB.
-  -XX:CompileCommand=quiet '-XX:CompileCommand=CompileThresholdScaling,com.sun.crypto.provider.*::*,0.02'
-  # JDK 24 and later warn about JNI (LevelDB, compression) and about sun.misc.Unsafe (Akka, protobuf).
-  --enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow
-  # In an unpatched JDK, this intrinsic corrupts the heap when it decodes malformed Base64 (SECURITY.md#the-jdk).
-  -XX:-UseBASE64Intrinsics
-  # Maps the class archive at a fixed address. At a random one, each JVM would need a private copy of about 100 MiB.
-  -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0
-)
+# Sets OPTIONS to the words of a file in bin/lib/jvm. bin/millrace.cmd uses the same files.
+read_options() {
+  local words
+  OPTIONS=()
+  while read -r -a words; do
+    case "${words[0]:-#}" in '#'*) ;; *) OPTIONS+=("${words[@]}") ;; esac
+  done <"${BASH_SOURCE[0]%/*}/jvm/$1.options"
+}
 
-# The heap is 1 GiB, or half of the memory if that is less; -Xmx overrides both. It starts at its full size with a young
-# generation of at least 40%. Otherwise G1 shrinks the young generation under load and promotes short-lived records.
-HEAP_FLAGS=(
-  -XX:ErgoHeapSizeLimit=1g -XX:MaxRAMPercentage=50
-  -XX:InitialRAMPercentage=100 -XX:MaxHeapFreeRatio=100 -XX:G1HeapRegionSize=4m
-  -XX:+UnlockExperimentalVMOptions -XX:G1NewSizePercent=40
-)
-
-# The quickstart's brokers share a machine and are mostly idle. Their heaps grow and shrink with the load.
-ELASTIC_HEAP_FLAGS=(-Xms64m -XX:MinHeapFreeRatio=20 -XX:MaxHeapFreeRatio=50 -XX:G1PeriodicGCInterval=60000)
-
-# Less inlining halves the CPU time of the optimizing compiler, a new broker's largest cost
-# (docs/design/codebase.md#jit-options).
-COMPILER_FLAGS=(-XX:FreqInlineSize=50 -XX:InlineSmallCode=500 -XX:MaxInlineLevel=6)
+read_options common
+COMMON_FLAGS=("${OPTIONS[@]}")
+read_options broker
+BROKER_FLAGS=("${OPTIONS[@]}")
+read_options elastic-heap
+ELASTIC_HEAP_FLAGS=("${OPTIONS[@]}")
 
 # Each message to an actor changes an old object. Before Java 20, G1 scans those again after almost every change, which
 # takes a sixth of the CPU time with 1,000 busy partitions. With these options, it scans them once, in the next pause.
@@ -81,7 +68,7 @@ scaled_heap_mib() {
 # Sets SERVER_FLAGS. The argument is the kind of heap: 'fixed' or 'elastic' for JVMs that share a machine, or 'scaled'
 # for a fixed heap that is larger on a large machine. The last needs JAVA.
 server_flags() {
-  SERVER_FLAGS=("${COMMON_FLAGS[@]}" -XX:+ExitOnOutOfMemoryError "${HEAP_FLAGS[@]}" "${COMPILER_FLAGS[@]}")
+  SERVER_FLAGS=("${COMMON_FLAGS[@]}" "${BROKER_FLAGS[@]}")
   # With less than 2 GiB or one core, the JVM would choose the serial collector.
   # shellcheck disable=SC2207 # It prints one word or none.
   SERVER_FLAGS+=($(default_collector G1 "$(broker_java_options)"))

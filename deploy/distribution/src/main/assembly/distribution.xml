@@ -22,7 +22,8 @@
         <include>bin/lib/archives.sh</include>
         <include>bin/lib/*.classlist</include>
         <include>bin/lib/jvm.sh</include>
-        <include>bin/lib/quickstart.sh</include>
+        <include>bin/lib/jvm/*.options</include>
+        <include>bin/millrace.cmd</include>
         <include>LICENSE</include>
         <include>NOTICE</include>
         <include>README.md</include>

@@ -9,11 +9,11 @@ import io.millrace.cli.admin.QueueCommands;
 import io.millrace.cli.admin.RouteCommands;
 import io.millrace.cli.admin.TopicCommands;
 import io.millrace.cli.admin.TransactionCommands;
-import io.millrace.cli.admin.WaitLeadersCommand;
 import io.millrace.cli.admin.WaitReadyCommand;
 import io.millrace.cli.backup.BackupCommands;
 import io.millrace.cli.demo.DemoCommand;
 import io.millrace.cli.mirror.MirrorCommand;
+import io.millrace.cli.quickstart.QuickstartCommand;
 import io.millrace.cli.records.BenchCommand;
 import io.millrace.cli.records.ConsumeCommand;
 import io.millrace.cli.records.DeadLetterCommands;
@@ -127,7 +127,7 @@ public final class MillraceCli implements Runnable {
     /** Returns the factories of the subcommands by name. {@link GroupedCommandList} orders them in the help text. */
     static Map<String, Supplier<Object>> subcommands(Console console) {
         Map<String, Supplier<Object>> all = new LinkedHashMap<>();
-        all.put("quickstart", LauncherCommands.Quickstart::new);
+        all.put("quickstart", () -> new QuickstartCommand(console, MillraceCli::run));
         all.put("broker", () -> BrokerCommands.commandLine(console));
         all.put("class-archives", LauncherCommands.ClassArchives::new);
         all.put("log", LauncherCommands.Log::new);
@@ -158,7 +158,6 @@ public final class MillraceCli implements Runnable {
         all.put("context", () -> ContextCommands.commandLine(console));
         all.put("completion", () -> new CompletionCommand(console));
         all.put("wait-ready", () -> new WaitReadyCommand(console));
-        all.put("wait-leaders", () -> new WaitLeadersCommand(console));
         return all;
     }
 

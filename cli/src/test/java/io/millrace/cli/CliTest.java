@@ -2,11 +2,13 @@ package io.millrace.cli;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpServer;
 import io.grpc.Status;
+import io.millrace.cli.admin.LeaderWait;
 import io.millrace.cli.support.Console;
 import io.millrace.client.FakeCluster;
 import io.millrace.client.MillraceClient;
@@ -26,6 +28,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -78,20 +81,7 @@ class CliTest {
     }
 
     private Result run(InputStream in, OutputStream out, ByteArrayOutputStream captured, String... args) {
-        return run(in, out, captured, new ByteArrayOutputStream(), args);
-    }
-
-    private Result run(ByteArrayOutputStream err, String... args) {
-        ByteArrayOutputStream out = new ByteArrayOutputStream();
-        return run(new ByteArrayInputStream(new byte[0]), out, out, err, args);
-    }
-
-    private Result run(
-            InputStream in,
-            OutputStream out,
-            ByteArrayOutputStream captured,
-            ByteArrayOutputStream err,
-            String... args) {
+        ByteArrayOutputStream err = new ByteArrayOutputStream();
         int status = MillraceCli.run(
                 new Console(
                         in,
@@ -657,13 +647,15 @@ class CliTest {
     }
 
     @Test
-    void waitLeadersWaitsWhileAnyElectionMakesProgress() {
+    void leaderWaitContinuesWhileAnyElectionMakesProgress() {
         cluster.createTopic("quickstart", 1);
         cluster.createTopic("orders", 2);
         cluster.moveLeader("orders", 1, null);
-        assertThat(run("wait-leaders", "quickstart").err())
+        ByteArrayOutputStream quiet = new ByteArrayOutputStream();
+        awaitLeaders(Duration.ofSeconds(30), quiet);
+        assertThat(quiet.size())
                 .as("does not wait for the leaders of other topics")
-                .isEmpty();
+                .isZero();
 
         cluster.moveLeader("quickstart", 0, null);
         cluster.moveLeader("orders", 0, null);
@@ -678,18 +670,25 @@ class CliTest {
                 }
             }
         };
-        assertThat(run(err, "wait-leaders", "quickstart").status()).isZero();
+        awaitLeaders(Duration.ofSeconds(30), err);
         assertThat(err.toString(UTF_8).lines())
                 .containsExactly(
                         "millrace: 0 of 3 partitions have a leader", "millrace: 1 of 3 partitions have a leader");
 
         cluster.moveLeader("quickstart", 0, 3);
         cluster.broker(3).kill();
-        Result stuck = run("wait-leaders", "quickstart", "--timeout", "1s");
-        assertThat(stuck.status()).isEqualTo(1);
-        assertThat(stuck.err())
-                .endsWith("millrace: timed out waiting for the leaders of quickstart: elections are making no progress;"
-                        + " see 'millrace cluster status'\n");
+        assertThatThrownBy(() -> awaitLeaders(Duration.ofSeconds(1), quiet))
+                .hasMessage("timed out waiting for the leaders of quickstart: elections are making no progress;"
+                        + " see 'millrace cluster status'");
+    }
+
+    private void awaitLeaders(Duration timeout, OutputStream err) {
+        try (MillraceClient client = MillraceClient.builder()
+                .bootstrap(cluster.bootstrap())
+                .timeout(timeout)
+                .build()) {
+            LeaderWait.await(client, "quickstart", timeout, new PrintStream(err, true, UTF_8));
+        }
     }
 
     @Test
@@ -764,7 +763,7 @@ class CliTest {
         }
         assertThat(run("--help").out())
                 .contains("broker", "quickstart", "simulate")
-                .doesNotContain("wait-ready", "wait-leaders");
+                .doesNotContain("wait-ready");
     }
 
     @Test

@@ -3,6 +3,8 @@ package io.millrace.cli;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.cli.quickstart.state.FakeQuickstart;
+import io.millrace.cli.quickstart.state.QuickstartList;
 import io.millrace.cli.support.Console;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -45,7 +47,6 @@ class ContextTest {
                         dev      -        c:3                -
                         prod.eu  yes      a:1,[::1]:2        -
                         """);
-        // bin/lib/quickstart.sh looks for this line.
         assertThat(file()).content().contains("\ncurrent=prod.eu\n");
 
         assertThat(run(0, "context remove prod.eu")).contains("no context is current");
@@ -56,8 +57,9 @@ class ContextTest {
     }
 
     @Test
-    void addressesAreChosenInOrderOfPrecedence() {
-        environment.put("MILLRACE_QUICKSTART_BOOTSTRAP", "127.0.0.1:5");
+    void addressesAreChosenInOrderOfPrecedence() throws IOException {
+        environment.put(QuickstartList.STATE_DIRECTORY_VARIABLE, directory.toString());
+        FakeQuickstart.create(directory, "quickstart", 1, 5, false);
         run(0, "context add current -b 127.0.0.1:4");
         run(0, "context add named -b 127.0.0.1:2");
         assertConnectsTo(5, "");

@@ -34,13 +34,6 @@ public final class LauncherCommands {
         }
     }
 
-    /** The command that starts three local brokers. */
-    @Command(
-            name = "quickstart",
-            description = "Start a local cluster of three brokers and send a file through it."
-                    + " Manage it with 'quickstart status' and 'quickstart stop'.")
-    public static final class Quickstart extends LauncherCommand {}
-
     /** The command that creates the class data sharing archives. */
     @Command(
             name = "class-archives",

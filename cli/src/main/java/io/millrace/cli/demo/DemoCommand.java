@@ -52,7 +52,7 @@ public final class DemoCommand extends ClientCommand {
     protected void run(MillraceClient client) {
         Shop shop = new Shop(client, rate);
         shop.createResources();
-        // bin/lib/quickstart.sh waits for this line.
+        // The quickstart waits for this line.
         console.err().println("the demo is running: about " + rate + " orders per second to " + Shop.ORDERS);
         ExecutorService threads = Executors.newFixedThreadPool(shop.services().size());
         try {

@@ -1,5 +1,7 @@
 package io.millrace.cli.support;
 
+import io.millrace.cli.quickstart.state.QuickstartDirectory;
+import io.millrace.cli.quickstart.state.QuickstartList;
 import io.millrace.cli.support.SecurityProfile.Setting;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.Credentials;
@@ -24,8 +26,6 @@ public final class ConnectionOptions {
     public static final String CLIENT_ID = "millrace-cli";
 
     public static final String BOOTSTRAP_VARIABLE = "MILLRACE_BOOTSTRAP";
-    /** The prefix of the variables in which {@code bin/millrace} describes a running quickstart cluster. */
-    private static final String QUICKSTART_PREFIX = "MILLRACE_QUICKSTART_";
 
     private static final String DEFAULT_BOOTSTRAP = "localhost:9092";
     /** How long to wait for a cluster that may still be starting before reporting the address as unreachable. */
@@ -130,7 +130,7 @@ public final class ConnectionOptions {
      * contexts file is read only if it matters, so a corrupt one can be bypassed.
      */
     Target target(Map<String, String> environment) {
-        SecurityProfile variables = SecurityProfile.fromEnvironment(environment, "MILLRACE_");
+        SecurityProfile variables = SecurityProfile.fromEnvironment(environment);
         if (context != null) {
             return namedContext(Contexts.load(environment), context, variables);
         }
@@ -142,11 +142,21 @@ public final class ConnectionOptions {
         Contexts contexts = Contexts.load(environment);
         return contexts.current()
                 .map(name -> new Target(contexts.addressesOf(name), given.over(contexts.securityOf(name))))
-                .or(() -> fromVariable(environment, QUICKSTART_PREFIX + "BOOTSTRAP")
-                        .map(addresses -> new Target(
-                                addresses,
-                                given.over(SecurityProfile.fromEnvironment(environment, QUICKSTART_PREFIX)))))
+                .or(() -> QuickstartList.of(environment)
+                        .flatMap(QuickstartList::oldestRunning)
+                        .map(quickstart ->
+                                new Target(quickstart.runningAddresses(), given.over(securityOf(quickstart))))
+                        .filter(target -> !target.addresses().isEmpty()))
                 .orElseGet(() -> new Target(HostPort.parseList(DEFAULT_BOOTSTRAP), given));
+    }
+
+    private static SecurityProfile securityOf(QuickstartDirectory quickstart) {
+        return quickstart.isSecure()
+                ? SecurityProfile.NONE
+                        .with(Setting.TLS_CA, quickstart.caFile())
+                        .with(Setting.USER, QuickstartDirectory.ADMIN)
+                        .with(Setting.PASSWORD_FILE, quickstart.passwordFile())
+                : SecurityProfile.NONE;
     }
 
     /** As with addresses, {@code --context} takes precedence over the variables. */

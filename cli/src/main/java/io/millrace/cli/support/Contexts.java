@@ -24,9 +24,9 @@ import org.jspecify.annotations.Nullable;
  * The user's contexts. A context is a name for the bootstrap addresses of a cluster and the security settings to use
  * with them. It holds the paths of secrets, never the secrets. At most one context is current.
  *
- * <p>They are stored in {@code $XDG_CONFIG_HOME/millrace/contexts.properties}, which {@code bin/lib/quickstart.sh} also
- * reads. The location comes only from the given environment, so a test never sees the real user's contexts. All methods
- * report errors as {@link CliException}. Not thread-safe.
+ * <p>They are stored in {@code $XDG_CONFIG_HOME/millrace/contexts.properties}. The location comes only from the given
+ * environment, so a test never sees the real user's contexts. All methods report errors as {@link CliException}. Not
+ * thread-safe.
  */
 public final class Contexts {
     private static final String FILE = "millrace/contexts.properties";

@@ -54,10 +54,10 @@ public final class SecurityProfile {
     }
 
     /** Reads variables such as {@code MILLRACE_TLS_CA}. An empty variable is not set. */
-    static SecurityProfile fromEnvironment(Map<String, String> environment, String prefix) {
+    static SecurityProfile fromEnvironment(Map<String, String> environment) {
         SecurityProfile profile = NONE;
         for (Setting setting : Setting.values()) {
-            String value = environment.getOrDefault(prefix + setting.name(), "");
+            String value = environment.getOrDefault("MILLRACE_" + setting.name(), "");
             if (!value.isEmpty()) {
                 profile = profile.with(setting, value);
             }

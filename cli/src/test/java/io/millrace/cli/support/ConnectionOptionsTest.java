@@ -3,6 +3,8 @@ package io.millrace.cli.support;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.cli.quickstart.state.FakeQuickstart;
+import io.millrace.cli.quickstart.state.QuickstartList;
 import io.millrace.cli.support.SecurityProfile.Setting;
 import io.millrace.client.common.HostPort;
 import java.io.IOException;
@@ -28,10 +30,10 @@ class ConnectionOptionsTest {
     private Path directory;
 
     @BeforeEach
-    void addContexts() {
+    void addContexts() throws IOException {
         environment.put("XDG_CONFIG_HOME", directory.toString());
-        environment.put("MILLRACE_QUICKSTART_BOOTSTRAP", "q:1");
-        environment.put("MILLRACE_QUICKSTART_USER", "quick");
+        environment.put(QuickstartList.STATE_DIRECTORY_VARIABLE, directory.toString());
+        FakeQuickstart.create(directory, "quickstart", 1, 701, true);
         Contexts contexts = Contexts.load(environment);
         contexts.add("plain", HostPort.parseList("c:1"), SecurityProfile.NONE);
         contexts.add(
@@ -55,7 +57,7 @@ class ConnectionOptionsTest {
     }
 
     @Test
-    void credentialsStayWithTheirCluster() {
+    void credentialsStayWithTheirCluster() throws IOException {
         assertThat(security().get(Setting.PASSWORD_FILE)).contains(PASSWORD_FILE);
         assertThat(security("--context=prod.eu", "-bb:1").get(Setting.USER)).contains("admin");
         assertThat(security("-bother:1").usesTls()).isFalse();
@@ -63,7 +65,8 @@ class ConnectionOptionsTest {
                 .hasMessageContaining("only for a:1,b:1");
 
         Contexts.load(environment).use(null);
-        assertThat(security().get(Setting.USER)).contains("quick");
+        assertThat(security().get(Setting.PASSWORD_FILE).map(Path::of))
+                .contains(directory.toRealPath().resolve("quickstart/security/admin.password"));
         environment.put("MILLRACE_BOOTSTRAP", "other:1");
         assertThat(security().usesTls()).isFalse();
     }

@@ -50,14 +50,13 @@ class CliReferenceTest {
             }
             List<OptionSpec> shared = connectionOptions(command);
             shared.forEach(command.getCommandSpec()::remove);
-            String help = name.equals("millrace quickstart") ? quickstartHelp() : command.getUsageMessage();
+            String help = command.getUsageMessage();
             sections.append((depth <= 1 ? "\n## " : "\n### ") + name + "\n" + codeBlock(help));
             if (!shared.isEmpty()) {
                 sections.append("\nAlso accepts the [connection options](#connection-options).\n");
             }
         }
-        ReferencePage.verify(
-                "cli.md", "the help texts in `cli` and `bin/lib/quickstart.sh`", INTRODUCTION + contents + sections);
+        ReferencePage.verify("cli.md", "the help texts in `cli`", INTRODUCTION + contents + sections);
     }
 
     /** Returns the command's connection options in a mutable list, because picocli may sort it. */
@@ -79,17 +78,5 @@ class CliReferenceTest {
                         .filter(subcommand ->
                                 !subcommand.getCommandSpec().usageMessage().hidden())
                         .flatMap(CliReferenceTest::withSubcommands));
-    }
-
-    /** Returns the help text in the launcher script, which implements the quickstart. */
-    private static String quickstartHelp() throws IOException {
-        String script = ReferencePage.read("bin/lib/quickstart.sh");
-        int start = script.indexOf("Usage: millrace quickstart");
-        return script.substring(start, script.indexOf("\nEOF", start))
-                .replace("$BROKERS_MAX", script.replaceFirst("(?s).*?\nBROKERS_MAX=([0-9]+).*", "$1"))
-                .replace(
-                        "$STATE_DIR/data",
-                        "data/ in a checkout,\n" + " ".repeat(25) + "otherwise ~/.local/state/millrace/data")
-                .replace("\\$", "$");
     }
 }

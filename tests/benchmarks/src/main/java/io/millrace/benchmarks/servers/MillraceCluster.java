@@ -19,7 +19,7 @@ import java.util.stream.IntStream;
 
 /**
  * The three brokers of the quickstart, with its settings for brokers that share a machine
- * ({@code bin/lib/quickstart.sh}).
+ * (the CLI's {@code BrokerConfig}).
  */
 public final class MillraceCluster implements ServerCluster {
     private static final Pattern SAMPLE = Pattern.compile("(?m)^(\\w+).* (\\d\\S*)$");

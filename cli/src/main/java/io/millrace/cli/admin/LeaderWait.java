@@ -2,53 +2,43 @@ package io.millrace.cli.admin;
 
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
-import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.TopicDescription;
+import java.io.PrintStream;
+import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
-import picocli.CommandLine.Command;
-import picocli.CommandLine.Parameters;
 
-/**
- * The hidden {@code millrace wait-leaders} command, for scripts that start brokers. After a cluster restart, the
- * launcher's topic may be the last of thousands to get a leader.
- */
-@Command(
-        name = "wait-leaders",
-        hidden = true,
-        mixinStandardHelpOptions = true,
-        description =
-                "Wait until every partition of a topic has a responsive leader. Keeps waiting while elections anywhere in"
-                        + " the cluster make progress, and reports that progress on stderr.")
-public final class WaitLeadersCommand extends ClientCommand {
-    @SuppressWarnings("NullAway.Init") // Set by picocli.
-    @Parameters(paramLabel = "TOPIC", description = "Topic name.")
-    private String topic;
+/** The wait for a topic's leaders. After a cluster restart, the topic may be the last of thousands to get them. */
+public final class LeaderWait {
+    private LeaderWait() {}
 
-    public WaitLeadersCommand(Console console) {
-        super(console);
-    }
-
-    @Override
-    protected void run(MillraceClient client) {
-        LeaderProgress progress = new LeaderProgress(timeout().toNanos(), System.nanoTime());
+    /**
+     * Returns the topic once every partition has a responsive leader. Keeps waiting while elections anywhere in the
+     * cluster make progress, and reports that progress to {@code err}.
+     *
+     * @throws CliException if there is no progress within the timeout
+     */
+    public static TopicDescription await(MillraceClient client, String topic, Duration timeout, PrintStream err) {
+        LeaderProgress progress = new LeaderProgress(timeout.toNanos(), System.nanoTime());
         while (true) {
             List<TopicDescription> all = client.admin().listTopics(true);
             List<TopicDescription> matching = all.stream()
                     .filter(candidate -> candidate.name().equals(topic))
                     .toList();
-            if (withLeader(matching) == count(matching)
-                    && allLeadersRespond(client.admin().describeTopic(topic))) {
-                return;
+            if (withLeader(matching) == count(matching)) {
+                TopicDescription description = client.admin().describeTopic(topic);
+                if (allLeadersRespond(description)) {
+                    return description;
+                }
             }
             progress.update(withLeader(all), count(all), System.nanoTime())
-                    .ifPresent(line -> console.err().println("millrace: " + line));
+                    .ifPresent(line -> err.println("millrace: " + line));
             if (progress.isStuck(System.nanoTime())) {
                 throw new CliException("timed out waiting for the leaders of " + topic
                         + ": elections are making no progress; see 'millrace cluster status'");
             }
-            pause("interrupted; the leader elections continue in the background");
+            ClientCommand.pause("interrupted; the leader elections continue in the background");
         }
     }
 
