@@ -35,6 +35,7 @@ import software.amazon.awssdk.auth.credentials.AwsSessionCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.http.apache5.Apache5HttpClient;
 import software.amazon.awssdk.services.sqs.SqsClient;
+import software.amazon.awssdk.services.sqs.model.SendMessageBatchRequestEntry;
 
 /** Tests authentication, ACLs, the audit log and quotas with the AWS SDK on a secure broker. */
 @Tag("slow")
@@ -132,7 +133,11 @@ class SqsSecurityTest {
                 assertFails(
                         "AccessDenied",
                         () -> sqs.sendMessageBatch(request -> request.queueUrl("visible")
-                                .entries(entry -> entry.id("a").messageBody("x").delaySeconds(delay))));
+                                .entries(SendMessageBatchRequestEntry.builder()
+                                        .id("a")
+                                        .messageBody("x")
+                                        .delaySeconds(delay)
+                                        .build())));
             }
         }
         Await.untilAsserted(() -> assertThat(Files.readAllLines(auditFile))
