@@ -50,6 +50,12 @@ class CheckpointSimulationTest {
         }
     }
 
+    @ParameterizedTest
+    @FieldSource("BUGS")
+    void aPlantedBugStillMatchesTheSource(Patch bug) throws Exception {
+        assertThat(MutatedSources.patchedSources(List.of(bug))).hasSize(1);
+    }
+
     @Tag("mutants")
     @ParameterizedTest
     @FieldSource("BUGS")

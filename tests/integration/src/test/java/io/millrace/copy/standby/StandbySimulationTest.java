@@ -34,18 +34,18 @@ class StandbySimulationTest {
             new Patch(SWITCHOVER, "primary.sealAndEndTransactions(demoted.version(), plainSeals(topics));", ""),
             new Patch(
                     SWITCHOVER,
-                    "endsOf(here.seal(role.version(), plainSeals(own.topics())))",
+                    "endsOf(here.seal(role.version(), plainSeals(own.getTopicsList())))",
                     "currentEnds(here.describe())"),
-            new Patch(SWITCHOVER, "standby.get().changeRole(other.role().next(Kind.STANDBY, process));", ""),
+            new Patch(SWITCHOVER, "standby.get().changeRole(roleOf(other).next(Kind.STANDBY, process));", ""),
             new Patch(
                     SWITCHOVER,
                     "ends.size() < sealed.size()) {",
                     "true) { for (var it : topics)"
-                            + " here.writeCopierStore(role.version(), Map.of(Lineage.END + it.uuid(), \"\"));"),
+                            + " here.writeCopierStore(role.version(), Map.of(Lineage.END + it.getUuid(), \"\"));"),
             new Patch(SWITCHOVER, "here.seal(role.version(), seals);", ""),
             new Patch(SWITCHOVER, "end > from ? from : from + gap", "from + gap"),
             new Patch(SWITCHOVER, "&& end - from <= gap", ""),
-            new Patch(SWITCHOVER, "&& old.role().epoch() < roleOf(own).epoch()", ""),
+            new Patch(SWITCHOVER, "&& roleOf(old).epoch() < roleOf(own).epoch()", ""),
             new Patch(Lineage.class.getName(), "+ standby.epoch()", ""));
 
     @Test
@@ -54,6 +54,12 @@ class StandbySimulationTest {
         for (int seed : SEEDS) {
             assertThat(StandbySimulation.findViolation(seed, 1)).isEmpty();
         }
+    }
+
+    @ParameterizedTest
+    @FieldSource("BUGS")
+    void aPlantedBugStillMatchesTheSource(Patch bug) throws Exception {
+        assertThat(MutatedSources.patchedSources(List.of(bug))).hasSize(1);
     }
 
     @Tag("mutants")
