@@ -8,37 +8,53 @@ is_stale() {
   [ ! -e "$output" ] || [ -n "$(find "$@" -newer "$output" -print 2>/dev/null | head -n 1)" ]
 }
 
-BUILD_LOCK="$MILLRACE_HOME/target/build.lock"
+# A process that holds the build lock, or is trying to take it, has a directory with this prefix and its pid as the name.
+BUILD_LOCK="$MILLRACE_HOME/target/build.lock."
 
 # build_unless CHECK BUILD [ARGUMENT...] runs the function BUILD unless the function CHECK succeeds. Only one process
 # builds at a time. The others wait, because the files of an unfinished build can look up to date, and then check again.
 build_unless() {
   local check="$1" build="$2"
   shift 2
-  if [ ! -L "$BUILD_LOCK" ] && "$check" "$@"; then return 0; fi
+  if [ -z "$(other_builder)" ] && "$check" "$@"; then return 0; fi
   (
+    trap 'rm -rf "$BUILD_LOCK$$"' EXIT
     acquire_build_lock
-    trap 'rm -f "$BUILD_LOCK"' EXIT
     if ! "$check" "$@"; then "$build" "$@"; fi
   )
 }
 
-# The lock is a symbolic link whose target is the owner's pid. Creating it is atomic, and macOS has no 'flock'.
+# Prints the pid of another process that has a lock directory, if there is one. Removes those of killed processes.
+other_builder() {
+  local lock pid
+  for lock in "$BUILD_LOCK"[0-9]*; do
+    pid="${lock##*.}"
+    if [ ! -d "$lock" ] || [ "$pid" = $$ ]; then continue; fi
+    if [ -d "/proc/$pid" ] || kill -0 "$pid" 2>/dev/null; then
+      echo "$pid"
+      return
+    fi
+    rmdir "$lock" 2>/dev/null || true
+  done
+}
+
+# macOS has no 'flock', and some file systems have no links. A process therefore creates its own directory, and then
+# looks for others. If two do so at once, at least one sees the other, withdraws, and retries after a random delay.
+# With a single shared name, two processes could both remove a killed owner's lock, and one would remove the new lock.
 acquire_build_lock() {
   local owner announced=""
   if ! mkdir -p "${BUILD_LOCK%/*}" || [ ! -w "${BUILD_LOCK%/*}" ]; then
     echo "millrace: the sources must be built, but ${BUILD_LOCK%/*} is not writable" >&2
     exit 1
   fi
-  until ln -s "$$" "$BUILD_LOCK" 2>/dev/null; do
-    owner="$(readlink "$BUILD_LOCK" || true)"
-    if [ -n "$owner" ] && [ ! -d "/proc/$owner" ] && ! kill -0 "$owner" 2>/dev/null; then
-      [ "$(readlink "$BUILD_LOCK")" != "$owner" ] || rm -f "$BUILD_LOCK" # the owner was killed
-    else
-      [ -n "$announced" ] || echo "millrace: waiting for the build in process $owner, which holds $BUILD_LOCK" >&2
-      announced=yes
-      sleep 0.5
-    fi
+  while :; do
+    mkdir -p "$BUILD_LOCK$$" || exit 1
+    owner="$(other_builder)"
+    [ -n "$owner" ] || return 0
+    rmdir "$BUILD_LOCK$$"
+    [ -n "$announced" ] || echo "millrace: waiting for the build in process $owner, which holds $BUILD_LOCK$owner" >&2
+    announced=yes
+    sleep "0.$((RANDOM % 800 + 200))"
   done
 }
 

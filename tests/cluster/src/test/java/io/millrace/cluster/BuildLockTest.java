@@ -54,6 +54,30 @@ class BuildLockTest {
         assertThat(home.resolve("target")).isEmptyDirectory();
     }
 
+    @Test
+    void buildsOfManyScriptsDoNotOverlap() throws Exception {
+        Path home = shell(
+                """
+                is_built() { false; }
+                exclusive_build() { mkdir building; build; rmdir building; }
+                for script in 1 2 3 4 5 6; do run exclusive_build & scripts="$scripts $!"; done
+                for script in $scripts; do wait $script; done
+                """);
+
+        assertThat(home.resolve("built")).content().hasLineCount(6);
+    }
+
+    @Test
+    void lockNeedsNoLinks() throws Exception {
+        Path home = shell(
+                """
+                ln() { echo "ln: Operation not permitted" >&2; exit 1; }
+                run build
+                """);
+
+        assertThat(home.resolve("built")).hasContent("built");
+    }
+
     /** Runs the commands in a new checkout, and returns its directory. */
     private Path shell(String commands) throws Exception {
         Path home = Files.createDirectory(directory.resolve("my checkout"));
