@@ -11,6 +11,7 @@ import java.net.Socket;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.function.ToIntFunction;
 
 /**
  * A simulated network between brokers 1 to n. Each broker port has a proxy to which the other brokers connect. A link
@@ -27,9 +28,17 @@ public final class NetworkProxy implements Closeable {
 
     private final List<ServerSocket> listeners = new ArrayList<>();
     private final Link[][] links;
+    private final ToIntFunction<Socket> callerId;
     private volatile boolean closed;
 
+    /** Creates a proxy for brokers that connect from the addresses of {@link #hostOf}, which macOS does not have. */
     public NetworkProxy(int size) {
+        this(size, NetworkProxy::brokerAtSourceAddress);
+    }
+
+    /** Creates a proxy with a function that returns the id of the broker that has opened an accepted connection. */
+    NetworkProxy(int size, ToIntFunction<Socket> callerId) {
+        this.callerId = callerId;
         links = new Link[size][size];
         for (int from = 0; from < size; from++) {
             for (int to = 0; to < size; to++) {
@@ -63,6 +72,11 @@ public final class NetworkProxy implements Closeable {
         return "127.0.0." + (HOST_BASE + broker);
     }
 
+    private static int brokerAtSourceAddress(Socket caller) {
+        byte[] address = caller.getInetAddress().getAddress();
+        return address[address.length - 1] - HOST_BASE;
+    }
+
     public boolean isCut(int from, int to) {
         return link(from, to).isCut();
     }
@@ -83,8 +97,7 @@ public final class NetworkProxy implements Closeable {
         while (!closed) {
             try {
                 Socket caller = listener.accept();
-                byte[] address = caller.getInetAddress().getAddress();
-                int from = address[address.length - 1] - HOST_BASE;
+                int from = callerId.applyAsInt(caller);
                 if (from < 1 || from > links.length) {
                     caller.close(); // not one of our brokers
                     continue;

@@ -9,12 +9,17 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class NetworkProxyTest {
     private final ServerSocket second = new ServerSocket(0, 8, InetAddress.getLoopbackAddress());
-    private final NetworkProxy network = new NetworkProxy(3);
+    /** Identifies the callers by their ports, because macOS has only one loopback address. */
+    private final Map<Integer, Integer> brokersByPort = new ConcurrentHashMap<>();
+
+    private final NetworkProxy network = new NetworkProxy(3, caller -> brokersByPort.getOrDefault(caller.getPort(), 0));
     private final int[] ports = network.open(1, second.getLocalPort(), 1);
 
     NetworkProxyTest() throws IOException {}
@@ -27,7 +32,8 @@ class NetworkProxyTest {
 
     private Socket connectToSecondAs(int broker) throws IOException {
         Socket socket = new Socket();
-        socket.bind(new InetSocketAddress(NetworkProxy.hostOf(broker), 0));
+        socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+        brokersByPort.put(socket.getLocalPort(), broker);
         socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), ports[1]));
         return socket;
     }
