@@ -84,6 +84,21 @@
                   <unzip src="${com.google.protobuf:protobuf-java:jar}" dest="${project.build.directory}/proto">
                     <patternset includes="google/protobuf/descriptor.proto"/>
                   </unzip>
+                  <!--
+                    Akka's plugin cannot be given a protoc. It downloads one without Maven's credentials, unless its
+                    cache has the program and a recent list of versions, which may be empty. The copies may fail if
+                    another user of the machine has already filled the cache.
+                  -->
+                  <property name="cache" value="${java.io.tmpdir}/protocjar.webcache/com/google/protobuf/protoc"/>
+                  <copy todir="${cache}/${protobuf.version}" flatten="true" failonerror="false">
+                    <restrict>
+                      <path refid="maven.plugin.classpath"/>
+                      <name name="*.exe"/>
+                    </restrict>
+                  </copy>
+                  <copy tofile="${cache}/maven-metadata.xml" overwrite="true" failonerror="false">
+                    <string value="&lt;metadata/&gt;"/>
+                  </copy>
                 </sequential>
               </target>
             </configuration>
@@ -110,6 +125,15 @@
             </configuration>
           </execution>
         </executions>
+        <dependencies>
+          <dependency>
+            <groupId>com.google.protobuf</groupId>
+            <artifactId>protoc</artifactId>
+            <version>${protobuf.version}</version>
+            <type>exe</type>
+            <classifier>${os.detected.classifier}</classifier>
+          </dependency>
+        </dependencies>
       </plugin>
       <!--
         The messages, and the Akka gRPC server and client of each service. The plugin is not marked as thread-safe, but
@@ -156,6 +180,8 @@
         <configuration>
           <protocArtifact>com.google.protobuf:protoc:${protobuf.version}:exe:${os.detected.classifier}</protocArtifact>
           <checkStaleness>true</checkStaleness>
+          <!-- Windows limits the length of a command line. -->
+          <useArgumentFile>true</useArgumentFile>
           <pluginId>grpc-java</pluginId>
           <pluginArtifact>io.grpc:protoc-gen-grpc-java:${grpc.version}:exe:${os.detected.classifier}</pluginArtifact>
           <!-- The generated classes lack the comments, which the OpenAPI document needs. -->

@@ -64,6 +64,8 @@
         <configuration>
           <protocArtifact>com.google.protobuf:protoc:${protobuf.version}:exe:${os.detected.classifier}</protocArtifact>
           <checkStaleness>true</checkStaleness>
+          <!-- Windows limits the length of a command line. -->
+          <useArgumentFile>true</useArgumentFile>
         </configuration>
         <executions>
           <execution>
