@@ -40,18 +40,18 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests snapshot transfer between three Raft actors with real files. */
 class SnapshotTransferTest {
-    private static final ActorTestKit KIT = ActorTestKit.create(RaftFixtures.CONFIG);
     private static final Membership VOTERS = Membership.ofVoters(Set.of(new NodeId(1), new NodeId(2), new NodeId(3)));
     private static final int ENTRIES = 100;
     /** A small message size, so that a snapshot needs several chunks. */
     private static final RaftSettings SMALL_CHUNKS = new RaftSettings(20, 100, 200, 5, 300, 8 << 20, 64);
 
+    private final ActorTestKit kit = ActorTestKit.create(RaftFixtures.CONFIG);
     private final Map<Integer, ActorRef<RaftCommand>> members = new ConcurrentHashMap<>();
     private final Map<Integer, TestProbe<RaftEvent>> parents = new ConcurrentHashMap<>();
 
@@ -67,9 +67,10 @@ class SnapshotTransferTest {
         this.directory = directory;
     }
 
-    @AfterAll
-    static void stop() {
-        KIT.shutdownTestKit();
+    /** Stops the members before JUnit deletes their directory, because they write an index when they close a log. */
+    @AfterEach
+    void stop() {
+        kit.shutdownTestKit();
     }
 
     @Test
@@ -113,7 +114,7 @@ class SnapshotTransferTest {
     }
 
     private void start(int member) {
-        TestProbe<RaftEvent> parent = KIT.createTestProbe();
+        TestProbe<RaftEvent> parent = kit.createTestProbe();
         parents.put(member, parent);
         RaftContext context = new TestRaftContext(
                 Disk.in(directoryOf(member), () -> DiskSpace.NORMAL),
@@ -129,7 +130,7 @@ class SnapshotTransferTest {
                 () -> 0);
         members.put(
                 member,
-                KIT.spawn(RaftActor.create(
+                kit.spawn(RaftActor.create(
                         new RaftGroup(idOf(member), VOTERS, true, 2, OffsetReader.withoutOffsets(), Counter::new),
                         context,
                         parent.getRef())));
@@ -152,7 +153,7 @@ class SnapshotTransferTest {
     }
 
     private void kill(int member) {
-        KIT.stop(Objects.requireNonNull(members.remove(member)), RaftFixtures.TIMEOUT);
+        kit.stop(Objects.requireNonNull(members.remove(member)), RaftFixtures.TIMEOUT);
     }
 
     private void deleteLogOf(int member) throws IOException {
@@ -178,7 +179,7 @@ class SnapshotTransferTest {
     }
 
     private RaftStatus statusOf(int member) {
-        TestProbe<RaftStatus> probe = KIT.createTestProbe();
+        TestProbe<RaftStatus> probe = kit.createTestProbe();
         member(member).tell(new RaftCommand.GetStatus(probe.getRef()));
         return probe.receiveMessage(RaftFixtures.TIMEOUT);
     }
