@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.cli.support.Console;
+import io.millrace.testing.CommandWords;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -142,7 +143,7 @@ class ContextTest {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         Console console =
                 new Console(InputStream.nullInputStream(), out, new PrintStream(out, true, UTF_8), environment, false);
-        int status = MillraceCli.run(console, command.split(" "));
+        int status = MillraceCli.run(console, CommandWords.split(command));
         assertThat(status).as("%s: %s", command, out.toString(UTF_8)).isEqualTo(expectedStatus);
         return out.toString(UTF_8);
     }

@@ -36,6 +36,7 @@ import io.millrace.raft.log.table.LossMark;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.Payload;
+import io.millrace.testing.CommandWords;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -309,7 +310,7 @@ class OfflineToolsTest {
     private static String run(int exitCode, String command) {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         PrintStream out = new PrintStream(bytes, true, UTF_8);
-        assertThat(OfflineTools.run(out, out, command.split(" ", -1)))
+        assertThat(OfflineTools.run(out, out, CommandWords.split(command)))
                 .as(bytes.toString(UTF_8))
                 .isEqualTo(exitCode);
         return bytes.toString(UTF_8);

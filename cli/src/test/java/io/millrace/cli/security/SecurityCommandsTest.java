@@ -2,11 +2,14 @@ package io.millrace.cli.security;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.millrace.cli.MillraceCli;
 import io.millrace.cli.support.Console;
 import io.millrace.protocol.security.CertificateIdentity;
 import io.millrace.protocol.security.Pem;
+import io.millrace.testing.Checkout;
+import io.millrace.testing.CommandWords;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -43,14 +46,16 @@ class SecurityCommandsTest {
                 .content()
                 .contains("prod.user=admin")
                 .doesNotContain(password);
-        for (String name : List.of("ca-key.pem", "admin.password", "broker-1/key.pem", "broker-1/security.conf")) {
-            assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file(name))))
-                    .isEqualTo("rw-------");
-        }
         assertThat(run(1, "security init DIR --no-context")).contains("already exists");
         assertThat(run(1, "security init DIR/other --context prod")).contains("context 'prod' already exists");
         assertThat(file("admin.password")).hasContent(password);
         assertThat(file("other")).doesNotExist();
+
+        assumeTrue(Checkout.storesPosixPermissions(), "needs POSIX permissions");
+        for (String name : List.of("ca-key.pem", "admin.password", "broker-1/key.pem", "broker-1/security.conf")) {
+            assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file(name))))
+                    .isEqualTo("rw-------");
+        }
     }
 
     @Test
@@ -122,7 +127,7 @@ class SecurityCommandsTest {
                 Map.of("XDG_CONFIG_HOME", home.toString()),
                 false);
         int status = MillraceCli.run(
-                console, command.replace("DIR", file("").toString()).split(" "));
+                console, CommandWords.split(command.replace("DIR", file("").toString())));
         assertThat(status).as("%s: %s", command, out.toString(UTF_8)).isEqualTo(expectedStatus);
         return out.toString(UTF_8);
     }

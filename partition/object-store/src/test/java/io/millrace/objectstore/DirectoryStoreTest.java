@@ -2,7 +2,9 @@ package io.millrace.objectstore;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.millrace.testing.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,6 +35,7 @@ class DirectoryStoreTest extends ObjectStoreContract {
 
     @Test
     void onlyTheOwnerHasAccess() throws IOException {
+        assumeTrue(Checkout.storesPosixPermissions(), "needs POSIX permissions");
         store.put("a/b", BYTES, 1);
 
         for (String path : List.of("", "a", "a/b")) {

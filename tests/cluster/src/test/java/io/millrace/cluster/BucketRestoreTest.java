@@ -15,6 +15,7 @@ import io.millrace.client.producer.ProducerSettings;
 import io.millrace.objectstore.SeaweedServer;
 import io.millrace.protocol.Bytes;
 import io.millrace.testing.Await;
+import io.millrace.testing.CommandWords;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -167,7 +168,7 @@ class BucketRestoreTest {
         Path records = directory.resolve("kcat.out");
         String command = "kcat -C -e -q -o beginning -X check.crcs=true -t " + TOPIC + " -b "
                 + cluster.addresses().get(0);
-        ProcessBuilder builder = new ProcessBuilder(command.split(" ", -1));
+        ProcessBuilder builder = new ProcessBuilder(CommandWords.split(command));
         builder.command().addAll(List.of("-f", "%p %o %s\n"));
         Process kcat = builder.redirectErrorStream(true)
                 .redirectOutput(records.toFile())

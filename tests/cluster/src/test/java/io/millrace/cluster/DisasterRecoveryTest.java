@@ -10,6 +10,7 @@ import io.millrace.cluster.ProcessCluster.Result;
 import io.millrace.protocol.TopicName;
 import io.millrace.raft.log.storage.FileStorage;
 import io.millrace.testing.Await;
+import io.millrace.testing.CommandWords;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -245,11 +246,11 @@ class DisasterRecoveryTest {
     }
 
     private static String admin(ProcessCluster cluster, String command) {
-        return outputOf(cluster.administer(command.split(" ", -1)));
+        return outputOf(cluster.administer(CommandWords.split(command)));
     }
 
     private static String tool(ProcessCluster cluster, String command) throws Exception {
-        return outputOf(cluster.run(command.split(" ", -1)));
+        return outputOf(cluster.run(CommandWords.split(command)));
     }
 
     private static String outputOf(Result result) {

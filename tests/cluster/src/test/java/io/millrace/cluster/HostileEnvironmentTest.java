@@ -179,13 +179,13 @@ class HostileEnvironmentTest {
                     "mount -t tmpfs -o noexec none \"$0\" && exec \"$@\"",
                     data.toString());
 
-            cluster.startThrough(1, noexec, "-Djava.io.tmpdir=" + data);
+            cluster.startThrough(1, noexec, "-Djava.io.tmpdir=" + ProcessCluster.forJavaOptions(data));
             assertThat(ProcessCluster.awaitExit(cluster.process(1).orElseThrow()))
                     .isEqualTo(1);
             assertThat(log(cluster)).contains("cannot load a native library", "noexec", "-Djava.io.tmpdir");
 
             Path temporary = Files.createDirectory(directory.resolve("tmp"));
-            cluster.startThrough(1, noexec, "-Djava.io.tmpdir=" + temporary);
+            cluster.startThrough(1, noexec, "-Djava.io.tmpdir=" + ProcessCluster.forJavaOptions(temporary));
             cluster.awaitReady(1);
             assertThat(temporary).isEmptyDirectory();
         }

@@ -14,6 +14,7 @@ import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicName;
 import io.millrace.testing.Await;
+import io.millrace.testing.CommandWords;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -268,7 +269,7 @@ class PartitionRecoveryTest {
     }
 
     private static String admin(ProcessCluster cluster, String command) {
-        ProcessCluster.Result result = cluster.administer(command.split(" ", -1));
+        ProcessCluster.Result result = cluster.administer(CommandWords.split(command));
         assertThat(result.exitCode()).as(result.err()).isZero();
         return result.out();
     }

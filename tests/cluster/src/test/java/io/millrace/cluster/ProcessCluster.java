@@ -272,6 +272,11 @@ public final class ProcessCluster implements AutoCloseable {
         startThrough(id, List.of(), javaOptions);
     }
 
+    /** Returns a relative path, because the launcher splits its JVM options at spaces, also those of the checkout. */
+    public static Path forJavaOptions(Path path) {
+        return Path.of("").toAbsolutePath().relativize(path);
+    }
+
     /**
      * Starts a broker through a wrapper command.
      *

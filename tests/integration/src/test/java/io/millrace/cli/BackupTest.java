@@ -32,6 +32,7 @@ import io.millrace.protocol.security.QuotaEntity;
 import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.protocol.v1.StateEntry;
 import io.millrace.testing.Await;
+import io.millrace.testing.CommandWords;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -738,7 +739,7 @@ class BackupTest {
                 new PrintStream(out, true, UTF_8),
                 Map.of("XDG_CONFIG_HOME", directory.toString()),
                 false);
-        assertThat(MillraceCli.run(console, command.split(" +")))
+        assertThat(MillraceCli.run(console, CommandWords.split(command)))
                 .as("%s: %s", command, out.toString(UTF_8))
                 .isEqualTo(status);
         return out.toString(UTF_8);

@@ -19,6 +19,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.UpgradeFeaturesRequest;
 import io.millrace.testing.Await;
+import io.millrace.testing.CommandWords;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -474,7 +475,7 @@ class CliWithBrokersTest {
                 new PrintStream(err, true, UTF_8),
                 Map.of("MILLRACE_BOOTSTRAP", cluster.bootstrap(), "XDG_CONFIG_HOME", configHome.toString()),
                 false);
-        int status = MillraceCli.run(console, command.split(" "));
+        int status = MillraceCli.run(console, CommandWords.split(command));
         assertThat(status).as("%s: %s", command, err.toString(UTF_8)).isZero();
         return new Output(out.toString(UTF_8), err.toString(UTF_8));
     }

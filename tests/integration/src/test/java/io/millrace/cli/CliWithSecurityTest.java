@@ -11,6 +11,7 @@ import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueSettings;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.testing.Await;
+import io.millrace.testing.CommandWords;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -222,7 +223,7 @@ class CliWithSecurityTest {
                 false,
                 false,
                 prompt -> Optional.of(TYPED_PASSWORD));
-        int status = MillraceCli.run(console, command.split(" "));
+        int status = MillraceCli.run(console, CommandWords.split(command));
         assertThat(status).as("%s: %s", command, out.toString(UTF_8)).isEqualTo(expectedStatus);
         return out.toString(UTF_8);
     }

@@ -26,6 +26,7 @@ import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.testing.Await;
+import io.millrace.testing.CommandWords;
 import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.MillraceExtension;
 import java.io.ByteArrayOutputStream;
@@ -451,7 +452,7 @@ class ExtremeRecordsTest {
                 new PrintStream(out, true, StandardCharsets.UTF_8),
                 Map.of(),
                 false);
-        int actual = MillraceCli.run(console, (command + " -b " + cluster.bootstrap()).split(" "));
+        int actual = MillraceCli.run(console, CommandWords.split(command + " -b " + cluster.bootstrap()));
         String output = out.toString(StandardCharsets.UTF_8);
         assertThat(actual).as("%s: %s", command, output).isEqualTo(status);
         return output;

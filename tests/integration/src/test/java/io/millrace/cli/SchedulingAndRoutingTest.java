@@ -20,6 +20,7 @@ import io.millrace.client.scheduler.Scheduler;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.testing.Await;
+import io.millrace.testing.CommandWords;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -406,7 +407,7 @@ class SchedulingAndRoutingTest {
                 new PrintStream(err, true, UTF_8),
                 Map.of("MILLRACE_BOOTSTRAP", cluster.bootstrap(), "XDG_CONFIG_HOME", configHome.toString()),
                 false);
-        int actual = MillraceCli.run(console, command.split(" "));
+        int actual = MillraceCli.run(console, CommandWords.split(command));
         assertThat(actual).as("%s: %s", command, err.toString(UTF_8)).isEqualTo(status);
         return (status == 0 ? out : err).toString(UTF_8);
     }

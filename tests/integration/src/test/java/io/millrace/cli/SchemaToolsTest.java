@@ -14,6 +14,7 @@ import io.millrace.copy.schema.SchemaImporter;
 import io.millrace.integration.SchemaHeaders;
 import io.millrace.protocol.Bytes;
 import io.millrace.testing.Await;
+import io.millrace.testing.CommandWords;
 import io.millrace.testkit.MillraceExtension;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -189,7 +190,7 @@ class SchemaToolsTest {
                         SOURCE.cluster().http(1),
                         TARGET.cluster().bootstrap());
         var quiet = new Console(System.in, OutputStream.nullOutputStream(), System.err, Map.of(), false);
-        Thread mirror = new Thread(() -> MillraceCli.run(quiet, command.split(" ")));
+        Thread mirror = new Thread(() -> MillraceCli.run(quiet, CommandWords.split(command)));
         mirror.start();
         try {
             awaitCopies("live", 1);
@@ -257,7 +258,7 @@ class SchemaToolsTest {
         var in = new ByteArrayInputStream(input.getBytes(UTF_8));
         Console console = new Console(in, out, new PrintStream(out, true, UTF_8), Map.of(), false);
         assertThat(MillraceCli.run(
-                        console, (command + " -b " + cluster.cluster().bootstrap()).split(" ")))
+                        console, CommandWords.split(command + " -b " + cluster.cluster().bootstrap())))
                 .as("%s: %s", command, out.toString(UTF_8))
                 .isEqualTo(status);
         return out.toString(UTF_8);

@@ -26,6 +26,7 @@ import io.millrace.client.queue.ShareGroupDescription;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.testing.Await;
+import io.millrace.testing.CommandWords;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -610,7 +611,7 @@ class WorkQueueTest {
     }
 
     private String cli(String command) {
-        return cli(List.of(command.split(" ")));
+        return cli(List.of(CommandWords.split(command)));
     }
 
     private String cli(List<String> command) {

@@ -17,6 +17,7 @@ import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.testing.Await;
+import io.millrace.testing.CommandWords;
 import io.millrace.testkit.MillraceExtension;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
@@ -129,7 +130,7 @@ class MigrationTest {
                 false);
         String command = "mirror --from " + SOURCE.cluster().bootstrap() + " -b "
                 + TARGET.cluster().bootstrap() + " " + options;
-        return MillraceCli.run(console, command.split(" ")) + " " + out.toString(StandardCharsets.UTF_8);
+        return MillraceCli.run(console, CommandWords.split(command)) + " " + out.toString(StandardCharsets.UTF_8);
     }
 
     /** Creates a topic with one record, and runs the mirror until it has copied that. */

@@ -29,6 +29,7 @@ import io.millrace.protocol.v1.ListBrokersRequest;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.testing.Await;
 import io.millrace.testing.ClusterLayout;
+import io.millrace.testing.CommandWords;
 import io.millrace.testing.Ports;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
@@ -375,7 +376,7 @@ class NamedListenersTest {
                 false,
                 false,
                 prompt -> Optional.of(PASSWORD));
-        int status = MillraceCli.run(console, (command + " --user admin --sasl-plaintext").split(" "));
+        int status = MillraceCli.run(console, CommandWords.split(command + " --user admin --sasl-plaintext"));
         assertThat(status).as("%s", out).isZero();
         return out.toString(StandardCharsets.UTF_8);
     }

@@ -16,6 +16,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.RestoreTopicRequest;
 import io.millrace.testing.Await;
+import io.millrace.testing.CommandWords;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -355,7 +356,7 @@ class TieredRestoreTest {
         Map<String, String> environment = Map.of("XDG_CONFIG_HOME", directory.toString());
         var console =
                 new Console(InputStream.nullInputStream(), out, new PrintStream(out, true, UTF_8), environment, false);
-        assertThat(MillraceCli.run(console, (command + " -b " + cluster.bootstrap()).split(" ", -1)))
+        assertThat(MillraceCli.run(console, CommandWords.split(command + " -b " + cluster.bootstrap())))
                 .as("%s", out)
                 .isZero();
         return out.toString(UTF_8);

@@ -8,6 +8,7 @@ import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.combined.client.Workload;
 import io.millrace.cluster.combined.model.Event.Note;
 import io.millrace.testing.Await;
+import io.millrace.testing.CommandWords;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -52,7 +53,7 @@ final class Site implements AutoCloseable {
     /** Runs a command of the CLI, and records its output. The extra arguments may contain spaces. */
     ProcessCluster.Result tryRun(String command, Object... extra) {
         String[] arguments = Stream.concat(
-                        Stream.of(command.split(" ")), Stream.of(extra).map(Object::toString))
+                        Stream.of(CommandWords.split(command)), Stream.of(extra).map(Object::toString))
                 .toArray(String[]::new);
         ProcessCluster.Result result = brokers.administer(arguments);
         workload.history.add(new Note(name + ": " + String.join(" ", arguments) + ": " + result));

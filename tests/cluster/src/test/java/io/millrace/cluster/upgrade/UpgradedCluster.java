@@ -4,6 +4,7 @@ import io.millrace.client.MillraceClient;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.workload.LoadUser;
 import io.millrace.testing.Await;
+import io.millrace.testing.CommandWords;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -81,7 +82,7 @@ final class UpgradedCluster {
 
     /** Runs a command of this build as the super user, and checks its exit code and a part of its output. */
     void expect(int exitCode, String output, String command, Path... files) throws Exception {
-        List<String> arguments = new ArrayList<>(List.of(command.split(" ")));
+        List<String> arguments = new ArrayList<>(List.of(CommandWords.split(command)));
         Stream.of(files).map(Path::toString).forEach(arguments::add);
         arguments.add("--user=" + ProcessCluster.ADMIN);
         arguments.add("--password-file=" + brokers.security().adminPasswordFile());

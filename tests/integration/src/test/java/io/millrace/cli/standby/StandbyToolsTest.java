@@ -29,6 +29,7 @@ import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.CopierReport;
 import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.testing.Await;
+import io.millrace.testing.CommandWords;
 import io.millrace.testkit.MillraceExtension;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -258,7 +259,7 @@ class StandbyToolsTest {
     private String cli(int status, String command) {
         out.reset();
         int actual = MillraceCli.run(
-                console, ("standby " + command + " -b " + NEW.cluster().bootstrap()).split(" "));
+                console, CommandWords.split("standby " + command + " -b " + NEW.cluster().bootstrap()));
         assertThat(actual).as(out.toString(UTF_8)).isEqualTo(status);
         return out.toString(UTF_8);
     }

@@ -26,6 +26,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.testing.Await;
+import io.millrace.testing.CommandWords;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -496,7 +497,7 @@ class StandbyCheckpointTest {
         var out = new ByteArrayOutputStream();
         var console =
                 new Console(InputStream.nullInputStream(), out, new PrintStream(out, true, UTF_8), Map.of(), false);
-        int actual = MillraceCli.run(console, (command + " -b " + cluster.bootstrap()).split(" "));
+        int actual = MillraceCli.run(console, CommandWords.split(command + " -b " + cluster.bootstrap()));
         assertThat(actual).as(out.toString(UTF_8)).isEqualTo(status);
         return out.toString(UTF_8);
     }

@@ -17,6 +17,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.testing.Await;
+import io.millrace.testing.CommandWords;
 import io.millrace.testkit.MillraceExtension;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
@@ -64,7 +65,7 @@ class StandbyCommandsTest {
                 false);
         String command = "standby " + arguments + " -b " + here.cluster().bootstrap() + " --from "
                 + (here == EAST ? WEST : EAST).cluster().bootstrap();
-        String result = MillraceCli.run(console, command.split(" ")) + " " + out.toString(StandardCharsets.UTF_8);
+        String result = MillraceCli.run(console, CommandWords.split(command)) + " " + out.toString(StandardCharsets.UTF_8);
         System.out.println(command + ": " + result);
         return result;
     }
