@@ -14,6 +14,8 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <millrace.version>3.0.0</millrace.version>
     <akka.version>2.8.5</akka.version>
+    <!-- Prevents the warnings of JDK 24 and later in the tests. -->
+    <argLine>--enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow</argLine>
   </properties>
 
   <dependencyManagement>

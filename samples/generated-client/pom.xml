@@ -14,6 +14,8 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <millrace.version>3.0.0</millrace.version>
     <protobuf.version>3.25.9</protobuf.version>
+    <!-- Prevents the warnings of JDK 24 and later in the tests. -->
+    <argLine>--enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow</argLine>
   </properties>
 
   <dependencies>

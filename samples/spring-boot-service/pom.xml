@@ -17,6 +17,8 @@
 
   <properties>
     <millrace.version>3.0.0</millrace.version>
+    <!-- Prevents the warnings of JDK 24 and later in the tests. -->
+    <argLine>--enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow</argLine>
   </properties>
 
   <dependencies>
