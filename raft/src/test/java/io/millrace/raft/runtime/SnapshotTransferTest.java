@@ -54,6 +54,7 @@ class SnapshotTransferTest {
     private final ActorTestKit kit = ActorTestKit.create(RaftFixtures.CONFIG);
     private final Map<Integer, ActorRef<RaftCommand>> members = new ConcurrentHashMap<>();
     private final Map<Integer, TestProbe<RaftEvent>> parents = new ConcurrentHashMap<>();
+    private final Set<Long> proposedTerms = ConcurrentHashMap.newKeySet();
 
     private final Path directory;
 
@@ -78,8 +79,10 @@ class SnapshotTransferTest {
         Set.of(1, 2, 3).forEach(this::start);
         int leader = awaitLeader();
         int lost = leader == 3 ? 1 : 3;
-        propose(leader);
-        awaitStatus(lost, status -> status.commitIndex() >= ENTRIES);
+        awaitStatus(lost, status -> {
+            proposeOncePerTerm();
+            return status.commitIndex() >= ENTRIES;
+        });
         kill(lost);
         members.keySet().forEach(member -> awaitStatus(member, this::truncatePrefixAndCheck));
         deleteLogOf(lost);
@@ -171,10 +174,14 @@ class SnapshotTransferTest {
                 .orElseThrow(() -> new AssertionError("no member is the leader")));
     }
 
-    private void propose(int leader) {
-        long term = statusOf(leader).hardState().term();
-        for (int i = 0; i < ENTRIES; i++) {
-            member(leader).tell(new RaftCommand.Propose(term, i, Payload.wrap(new byte[100])));
+    /** A slow machine can cause another election, which discards the uncommitted proposals. */
+    private void proposeOncePerTerm() {
+        RaftStatus leader = statusOf(awaitLeader());
+        long term = leader.hardState().term();
+        if (leader.role() == Role.LEADER && proposedTerms.add(term)) {
+            for (int i = 0; i < ENTRIES; i++) {
+                member(leader.self().value()).tell(new RaftCommand.Propose(term, i, Payload.wrap(new byte[100])));
+            }
         }
     }
 
