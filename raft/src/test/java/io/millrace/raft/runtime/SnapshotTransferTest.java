@@ -40,20 +40,21 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests snapshot transfer between three Raft actors with real files. */
 class SnapshotTransferTest {
-    private static final ActorTestKit KIT = ActorTestKit.create(RaftFixtures.CONFIG);
     private static final Membership VOTERS = Membership.ofVoters(Set.of(new NodeId(1), new NodeId(2), new NodeId(3)));
     private static final int ENTRIES = 100;
     /** A small message size, so that a snapshot needs several chunks. */
     private static final RaftSettings SMALL_CHUNKS = new RaftSettings(20, 100, 200, 5, 300, 8 << 20, 64);
 
+    private final ActorTestKit kit = ActorTestKit.create(RaftFixtures.CONFIG);
     private final Map<Integer, ActorRef<RaftCommand>> members = new ConcurrentHashMap<>();
     private final Map<Integer, TestProbe<RaftEvent>> parents = new ConcurrentHashMap<>();
+    private final Set<Long> proposedTerms = ConcurrentHashMap.newKeySet();
 
     private final Path directory;
 
@@ -67,9 +68,10 @@ class SnapshotTransferTest {
         this.directory = directory;
     }
 
-    @AfterAll
-    static void stop() {
-        KIT.shutdownTestKit();
+    /** Stops the members before JUnit deletes their directory, because they write an index when they close a log. */
+    @AfterEach
+    void stop() {
+        kit.shutdownTestKit();
     }
 
     @Test
@@ -77,8 +79,10 @@ class SnapshotTransferTest {
         Set.of(1, 2, 3).forEach(this::start);
         int leader = awaitLeader();
         int lost = leader == 3 ? 1 : 3;
-        propose(leader);
-        awaitStatus(lost, status -> status.commitIndex() >= ENTRIES);
+        awaitStatus(lost, status -> {
+            proposeOncePerTerm();
+            return status.commitIndex() >= ENTRIES;
+        });
         kill(lost);
         members.keySet().forEach(member -> awaitStatus(member, this::truncatePrefixAndCheck));
         deleteLogOf(lost);
@@ -113,7 +117,7 @@ class SnapshotTransferTest {
     }
 
     private void start(int member) {
-        TestProbe<RaftEvent> parent = KIT.createTestProbe();
+        TestProbe<RaftEvent> parent = kit.createTestProbe();
         parents.put(member, parent);
         RaftContext context = new TestRaftContext(
                 Disk.in(directoryOf(member), () -> DiskSpace.NORMAL),
@@ -129,7 +133,7 @@ class SnapshotTransferTest {
                 () -> 0);
         members.put(
                 member,
-                KIT.spawn(RaftActor.create(
+                kit.spawn(RaftActor.create(
                         new RaftGroup(idOf(member), VOTERS, true, 2, OffsetReader.withoutOffsets(), Counter::new),
                         context,
                         parent.getRef())));
@@ -152,7 +156,7 @@ class SnapshotTransferTest {
     }
 
     private void kill(int member) {
-        KIT.stop(Objects.requireNonNull(members.remove(member)), RaftFixtures.TIMEOUT);
+        kit.stop(Objects.requireNonNull(members.remove(member)), RaftFixtures.TIMEOUT);
     }
 
     private void deleteLogOf(int member) throws IOException {
@@ -170,15 +174,19 @@ class SnapshotTransferTest {
                 .orElseThrow(() -> new AssertionError("no member is the leader")));
     }
 
-    private void propose(int leader) {
-        long term = statusOf(leader).hardState().term();
-        for (int i = 0; i < ENTRIES; i++) {
-            member(leader).tell(new RaftCommand.Propose(term, i, Payload.wrap(new byte[100])));
+    /** A slow machine can cause another election, which discards the uncommitted proposals. */
+    private void proposeOncePerTerm() {
+        RaftStatus leader = statusOf(awaitLeader());
+        long term = leader.hardState().term();
+        if (leader.role() == Role.LEADER && proposedTerms.add(term)) {
+            for (int i = 0; i < ENTRIES; i++) {
+                member(leader.self().value()).tell(new RaftCommand.Propose(term, i, Payload.wrap(new byte[100])));
+            }
         }
     }
 
     private RaftStatus statusOf(int member) {
-        TestProbe<RaftStatus> probe = KIT.createTestProbe();
+        TestProbe<RaftStatus> probe = kit.createTestProbe();
         member(member).tell(new RaftCommand.GetStatus(probe.getRef()));
         return probe.receiveMessage(RaftFixtures.TIMEOUT);
     }
