@@ -27,6 +27,18 @@ require_confluent_kafka() {
         fail "micromamba could not install confluent-kafka from conda-forge."
 }
 
+# Downloads Testcontainers and Kafka's client, and sets $testcontainers to their class path.
+require_testcontainers() {
+    local project=tests/cluster/testcontainers/pom.xml list=$PWD/tests/cluster/target/testcontainers.classpath
+    if ! [[ $list -nt $project && $list -nt pom.xml ]]; then
+        rm -f "$list" # Maven would not update the time of a file whose content stays the same.
+        mvn -B -q -f "$project" -Dkafka.version="$(sed -n 's,.*<kafka.version>\(.*\)</.*,\1,p' pom.xml)" \
+            org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath -Dmdep.outputFile="$list" >&2
+    fi
+    # shellcheck disable=SC2034 # The caller uses it.
+    testcontainers=$(cat "$list")
+}
+
 # Fails unless the text in the first argument contains all other arguments.
 expect() {
     local text=$1 part

@@ -9,7 +9,7 @@ ARG BASE_IMAGE=docker.io/library/eclipse-temurin:17-jre
 FROM $BASE_IMAGE AS unpack
 ADD deploy/distribution/target/millrace-*.tar.gz /unpacked/
 RUN mv /unpacked/millrace-* /opt/millrace
-COPY deploy/docker/entrypoint.sh deploy/docker/dev.conf /opt/millrace/docker/
+COPY deploy/docker/entrypoint.sh deploy/docker/dev.conf deploy/docker/testcontainers.sh /opt/millrace/docker/
 RUN chmod -R a+rX /opt/millrace/docker
 
 FROM $BASE_IMAGE
@@ -18,6 +18,8 @@ RUN useradd --uid 10001 --user-group --create-home millrace \
     && install -d -o millrace -g millrace -m 750 /data \
     && install -d -o millrace -g millrace /tiered /var/cache/millrace
 COPY --from=unpack /opt/millrace /opt/millrace
+# Testcontainers' KafkaContainer runs this path of the image apache/kafka.
+RUN install -D /opt/millrace/docker/testcontainers.sh /etc/kafka/docker/run
 # Kubernetes can verify runAsNonRoot only for a numeric user.
 USER 10001
 ENV PATH=/opt/millrace/bin:$PATH \

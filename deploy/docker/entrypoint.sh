@@ -11,6 +11,9 @@ if [ "${1:-}" = --dev ]; then
   echo "millrace: --dev turns security off. Any client that reaches a port can read and delete all data." >&2
   export HOSTNAME
   exec millrace broker start --config /opt/millrace/docker/dev.conf "${@:2}"
+elif [ "${1:-}" = sh ]; then
+  # Testcontainers starts the broker through 'sh -c', and does not replace the entry point.
+  exec "$@"
 elif [ $# -gt 0 ]; then
   exec millrace "$@"
 elif [ -n "${MILLRACE_CLIENT_HOST:-}" ]; then
