@@ -33,6 +33,14 @@ final class BrokerClassLoader extends URLClassLoader {
 
     private record Source(JarFile jar, ProtectionDomain domain) {}
 
+    /**
+     * Handles with which Windows deletes the jars when the process ends. {@link File#deleteOnExit} fails there, because
+     * the jars are still open, and shutdown hooks may need them. No second handle can be opened, but the JDK shares one
+     * among all users of the same path.
+     */
+    @SuppressWarnings("ModifiedButNotUsed") // The garbage collector must not close them.
+    private static final List<ZipFile> DELETED_BY_WINDOWS = new ArrayList<>();
+
     private static EmbeddedBroker.@Nullable Factory factory;
 
     static {
@@ -119,12 +127,16 @@ final class BrokerClassLoader extends URLClassLoader {
 
     /** Copies the nested jars to a temporary directory, because the JDK cannot load classes from a jar in a jar. */
     private static List<URL> unpackJars() throws IOException {
-        Path directory = Files.createTempDirectory("millrace-embedded-lib-");
+        Path directory = Files.createTempDirectory("millrace-embedded-lib-").toRealPath();
         directory.toFile().deleteOnExit();
         List<URL> jars = new ArrayList<>();
         byte[] buffer = new byte[COPY_BUFFER_BYTES];
         for (String name : Files.readAllLines(unpack("index.txt", directory, buffer))) {
-            jars.add(unpack(name, directory, buffer).toUri().toURL());
+            Path jar = unpack(name, directory, buffer);
+            if (File.separatorChar == '\\') {
+                DELETED_BY_WINDOWS.add(new ZipFile(jar.toFile(), ZipFile.OPEN_READ | ZipFile.OPEN_DELETE));
+            }
+            jars.add(jar.toUri().toURL());
         }
         return jars;
     }
