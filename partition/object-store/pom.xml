@@ -15,6 +15,10 @@
   <description>Object stores for tiered storage and backups: S3 and a directory.</description>
 
   <dependencies>
+    <dependency>
+      <groupId>io.millrace</groupId>
+      <artifactId>millrace-protocol-core</artifactId>
+    </dependency>
     <!-- Without the asynchronous HTTP client, which needs another Netty. -->
     <dependency>
       <groupId>software.amazon.awssdk</groupId>

@@ -39,6 +39,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 @Timeout(180)
@@ -349,6 +351,7 @@ class CliTest {
     }
 
     @Test
+    @DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs bash")
     void completionScriptCompletesSubcommands(@TempDir Path directory) throws Exception {
         Path script = Files.writeString(
                 directory.resolve("completion"), run("completion").out());
@@ -593,8 +596,9 @@ class CliTest {
     }
 
     @Test
-    void produceToAMissingTopicFailsEvenWithEmptyInput() {
-        Result result = run("produce", "nowhere", "--file", "/dev/null");
+    void produceToAMissingTopicFailsEvenWithEmptyInput(@TempDir Path directory) throws Exception {
+        Path empty = Files.createFile(directory.resolve("empty"));
+        Result result = run("produce", "nowhere", "--file", empty.toString());
         assertThat(result.status()).isEqualTo(1);
         assertThat(result.err()).contains("nowhere");
     }

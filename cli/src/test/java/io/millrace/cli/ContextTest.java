@@ -129,6 +129,16 @@ class ContextTest {
         assertThat(directory.resolve(".config/millrace/contexts.properties")).exists();
     }
 
+    @Test
+    void userProfileOfWindowsReplacesAMissingHome() {
+        environment.clear();
+        environment.put("USERPROFILE", directory.toString());
+
+        run(0, "context add dev -b a:1");
+
+        assertThat(directory.resolve(".config/millrace/contexts.properties")).exists();
+    }
+
     private Path file() {
         return directory.resolve("millrace/contexts.properties");
     }

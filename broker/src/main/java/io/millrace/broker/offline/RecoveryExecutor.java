@@ -4,6 +4,7 @@ import io.millrace.controller.quorum.MetadataCodec;
 import io.millrace.node.storage.ClusterRecord;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.KnownMembers;
+import io.millrace.protocol.PlatformFiles;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
@@ -19,7 +20,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
 
 /**
@@ -46,7 +46,7 @@ final class RecoveryExecutor {
 
     /** Creates a JSON file that only its owner can read, because the metadata has password hashes. */
     static void writePrivateFile(Path file, Object value) throws IOException {
-        Files.createFile(file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+        Files.createFile(file, PlatformFiles.permissions(file, "rw-------"));
         Files.write(
                 file, RecoveryRequest.JSON.writeValueAsBytes(value), StandardOpenOption.WRITE, StandardOpenOption.SYNC);
     }

@@ -4,13 +4,13 @@ import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
 import io.millrace.copy.replay.ExportSink;
 import io.millrace.copy.replay.Exporter;
+import io.millrace.protocol.PlatformFiles;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.ScheduledMessage;
 import java.io.BufferedWriter;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.Consumer;
@@ -29,14 +29,14 @@ record ExportFile(Path file, Console console) implements Exporter {
                 content.accept(lines);
                 out.append(ExportFormat.lastLine(lines.count)).flush();
                 if (!Files.exists(file)) {
-                    fsync(temporary);
+                    PlatformFiles.fsync(temporary);
                     Files.move(temporary, file);
                 } else if (Files.mismatch(temporary, file) >= 0) {
                     throw new CliException(
                             file + " exists with other content; keep it, and give --export another name");
                 }
-                fsync(file); // An identical file may be a copy that is not durable yet.
-                fsync(directory);
+                PlatformFiles.fsync(file); // An identical file may be a copy that is not durable yet.
+                PlatformFiles.fsync(directory);
                 console.report("wrote " + file.toAbsolutePath() + "\n");
                 return lines.count;
             } finally {
@@ -44,12 +44,6 @@ record ExportFile(Path file, Console console) implements Exporter {
             }
         } catch (IOException | UncheckedIOException e) {
             throw new CliException("cannot write " + file + ": " + e + "; give --export another name");
-        }
-    }
-
-    private static void fsync(Path path) throws IOException {
-        try (FileChannel channel = FileChannel.open(path)) {
-            channel.force(true);
         }
     }
 

@@ -2,11 +2,11 @@ package io.millrace.cli.support;
 
 import io.millrace.cli.support.SecurityProfile.Setting;
 import io.millrace.client.common.HostPort;
+import io.millrace.protocol.PlatformFiles;
 import java.io.IOException;
 import java.io.Reader;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.Collections;
 import java.util.List;
@@ -68,7 +68,7 @@ public final class Contexts {
         if (configHome.isAbsolute()) {
             return configHome.resolve(FILE);
         }
-        String home = environment.getOrDefault("HOME", "");
+        String home = environment.getOrDefault("HOME", environment.getOrDefault("USERPROFILE", "")); // Windows
         return home.isEmpty() ? null : Path.of(home, ".config", FILE).toAbsolutePath();
     }
 
@@ -206,7 +206,7 @@ public final class Contexts {
         Path temporary = Files.createTempFile(directory, "contexts", ".tmp");
         try {
             Files.writeString(temporary, text, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
-            Files.move(temporary, target, StandardCopyOption.ATOMIC_MOVE);
+            PlatformFiles.replace(temporary, target);
         } finally {
             Files.deleteIfExists(temporary);
         }

@@ -1,6 +1,8 @@
 package io.millrace.objectstore;
 
+import io.millrace.protocol.PlatformFiles;
 import java.io.EOFException;
+import java.io.File;
 import java.io.IOException;
 import java.net.URLEncoder;
 import java.nio.ByteBuffer;
@@ -14,16 +16,14 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
-import java.nio.file.attribute.FileAttribute;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /**
  * A store with one file for each object, which only the owner can read. Several processes can share it.
@@ -40,8 +40,6 @@ final class DirectoryStore implements ObjectStore {
 
     private static final long ABANDONED_MILLIS = TimeUnit.HOURS.toMillis(1);
     private static final int RENAME_ATTEMPTS = 100;
-    private static final FileAttribute<?> OWNER_ONLY =
-            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
 
     /** The JDK copies each read or write through a direct buffer of the same size, which the thread then keeps. */
     private static final int IO_BYTES = 256 << 10;
@@ -73,8 +71,11 @@ final class DirectoryStore implements ObjectStore {
 
     @Override
     public String urlOf(String key) {
-        String path = URLEncoder.encode(root.toString(), StandardCharsets.UTF_8);
-        return "file://" + path.replace("%2F", "/").replace("+", "%20") + "/" + key;
+        String path = URLEncoder.encode(root.toString().replace(File.separatorChar, '/'), StandardCharsets.UTF_8)
+                .replace("%2F", "/")
+                .replace("+", "%20")
+                .replaceFirst("^(\\w)%3A", "/$1:"); // a Windows drive
+        return "file://" + path + "/" + key;
     }
 
     @Override
@@ -106,7 +107,7 @@ final class DirectoryStore implements ObjectStore {
         for (int attempt = 1; ; attempt++) {
             try {
                 createDirectories(root, parentOf(target));
-                Files.move(temporary, target, StandardCopyOption.ATOMIC_MOVE);
+                PlatformFiles.replace(temporary, target);
                 return;
             } catch (NoSuchFileException e) {
                 if (attempt == RENAME_ATTEMPTS) {
@@ -216,7 +217,10 @@ final class DirectoryStore implements ObjectStore {
 
     private Path pathOf(String key) throws IOException {
         requireMarker();
-        return root.resolve(ObjectStores.confined(key));
+        if (!Stream.of(ObjectStores.confined(key).split("/", -1)).allMatch(PlatformFiles::allowsName)) {
+            throw new IOException("invalid object key '" + key + "': Windows does not allow it as a path");
+        }
+        return root.resolve(key);
     }
 
     private void requireMarker() throws IOException {
@@ -246,7 +250,7 @@ final class DirectoryStore implements ObjectStore {
         if (!directory.equals(base) && !Files.isDirectory(directory)) {
             createDirectories(base, parentOf(directory));
             try {
-                Files.createDirectory(directory, OWNER_ONLY);
+                Files.createDirectory(directory, PlatformFiles.permissions(directory, "rwx------"));
             } catch (FileAlreadyExistsException e) {
                 // A concurrent put has created it.
             }
@@ -255,9 +259,7 @@ final class DirectoryStore implements ObjectStore {
 
     private static void fsyncParents(Path base, Path path) throws IOException {
         for (Path child = path; !child.equals(base); child = parentOf(child)) {
-            try (FileChannel channel = FileChannel.open(parentOf(child))) {
-                channel.force(true);
-            }
+            PlatformFiles.fsync(parentOf(child));
         }
     }
 

@@ -1,11 +1,11 @@
 package io.millrace.objectstore;
 
 import java.io.Closeable;
+import java.io.File;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.Set;
@@ -34,7 +34,8 @@ public final class ObjectStores {
         if ("s3".equals(uri.getScheme())) {
             return S3Store.open(S3Location.of(uri));
         } else if ("file".equals(uri.getScheme()) && uri.getAuthority() == null && uri.getQuery() == null) {
-            return new DirectoryStore(Path.of(uri.getPath()).normalize(), needsMarker);
+            // Unlike Path, File accepts the slash before a Windows drive.
+            return new DirectoryStore(new File(uri.getPath()).toPath().normalize(), needsMarker);
         }
         throw invalid("expected s3://bucket/prefix or file:///directory");
     }

@@ -11,13 +11,15 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 class DirectoryStoreTest extends ObjectStoreContract {
     private final Path root;
 
     DirectoryStoreTest(@TempDir Path parent) throws IOException {
-        super("file://" + parent + "/new/a +b");
+        super(parent.toUri() + "new/a +b");
         root = parent.resolve("new/a +b");
     }
 
@@ -32,6 +34,7 @@ class DirectoryStoreTest extends ObjectStoreContract {
     }
 
     @Test
+    @DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs POSIX permissions")
     void onlyTheOwnerHasAccess() throws IOException {
         store.put("a/b", BYTES, 1);
 
@@ -54,6 +57,7 @@ class DirectoryStoreTest extends ObjectStoreContract {
     }
 
     @Test
+    @DisabledOnOs(value = OS.WINDOWS, disabledReason = "a directory that is being deleted cannot be opened")
     void removalOfEmptyDirectoriesDoesNotDisturbOtherRequests() throws IOException {
         IntStream.range(0, 400).parallel().forEach(i -> assertThatCode(() -> ObjectStores.check(store, "a/b/c/"))
                 .doesNotThrowAnyException());

@@ -11,12 +11,15 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests of how {@code .ci/run} and {@code bin/test} judge a build. Shell scripts replace the programs they call. */
+@DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs bash")
 class CiScriptTest {
     private static final Path SCRIPT = Checkout.ROOT.resolve(".ci/run");
 

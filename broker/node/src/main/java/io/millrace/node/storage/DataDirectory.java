@@ -11,6 +11,7 @@ import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.InvalidSettingsException;
+import io.millrace.protocol.PlatformFiles;
 import io.millrace.protocol.RestoreOffer;
 import io.millrace.raft.log.redo.RedoLog;
 import io.millrace.raft.log.redo.RedoReplay;
@@ -26,18 +27,13 @@ import java.io.CharConversionException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermission;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
@@ -69,7 +65,6 @@ public final class DataDirectory implements AutoCloseable {
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
     private static final Logger LOG = LoggerFactory.getLogger(DataDirectory.class);
     private static final String METADATA_LOG = MetadataReplica.idOn(0).group();
-    private static final Set<PosixFilePermission> OWNER_ONLY = PosixFilePermissions.fromString("rwx------");
     private static final String MODE = "unix:mode";
     private static final int OTHERS_MASK = 0b111;
     private static final String CHECKSUM = "checksum";
@@ -439,7 +434,7 @@ public final class DataDirectory implements AutoCloseable {
                 // The parents are not private, because brokers under other users can have their directories there.
                 Files.createDirectories(
                         Objects.requireNonNull(path.toAbsolutePath().getParent()));
-                Files.createDirectories(path, PosixFilePermissions.asFileAttribute(OWNER_ONLY));
+                Files.createDirectories(path, PlatformFiles.permissions(path, "rwx------"));
             }
         } catch (FileAlreadyExistsException e) {
             throw new StartupException(
@@ -452,6 +447,9 @@ public final class DataDirectory implements AutoCloseable {
      * the group and the setgid bit, through which Kubernetes grants access to a volume.
      */
     private static void restrictAccess(Path path) {
+        if (!PlatformFiles.hasPermissions(path)) {
+            return;
+        }
         try {
             int mode = (Integer) Files.getAttribute(path, MODE);
             if ((mode & OTHERS_MASK) != 0) {
@@ -472,8 +470,7 @@ public final class DataDirectory implements AutoCloseable {
         FileChannel channel =
                 FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
         try {
-            FileLock lock = tryLock(channel);
-            if (lock == null) {
+            if (!PlatformFiles.tryLock(channel)) {
                 throw new StartupException("the data directory " + path.toAbsolutePath()
                         + " is in use by another broker"
                         + pidIn(channel).map(pid -> " (process " + pid + ")").orElse("")
@@ -491,14 +488,6 @@ public final class DataDirectory implements AutoCloseable {
     private static void writePid(FileChannel channel) throws IOException {
         channel.write(ByteBuffer.wrap((ProcessHandle.current().pid() + "\n").getBytes(StandardCharsets.US_ASCII)), 0);
         channel.force(false);
-    }
-
-    private static @Nullable FileLock tryLock(FileChannel channel) throws IOException {
-        try {
-            return channel.tryLock();
-        } catch (OverlappingFileLockException e) {
-            return null; // This process already holds the lock.
-        }
     }
 
     private static Optional<String> pidIn(FileChannel channel) throws IOException {
@@ -637,10 +626,8 @@ public final class DataDirectory implements AutoCloseable {
             }
             channel.force(true);
         }
-        Files.move(temporary, path.resolve(name), StandardCopyOption.ATOMIC_MOVE);
-        try (FileChannel directory = FileChannel.open(path, StandardOpenOption.READ)) {
-            directory.force(true);
-        }
+        PlatformFiles.replace(temporary, path.resolve(name));
+        PlatformFiles.fsync(path);
     }
 
     private static String describe(IOException e) {

@@ -1,13 +1,17 @@
 package io.millrace.node.storage;
 
+import io.millrace.protocol.PlatformFiles;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionUnavailableException;
 import io.millrace.raft.journal.GroupCommitJournal;
 import io.netty.handler.ssl.OpenSsl;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -30,6 +34,9 @@ public final class NativeLibraries {
 
     private static final String PLATFORM_ADVICE = "Check that Millrace supports this operating system and CPU";
 
+    private static final String WINDOWS_ADVICE = "LevelDB needs an x64 Java runtime, and msvcp100.dll and msvcr100.dll."
+            + " Install the Microsoft Visual C++ 2010 SP1 Redistributable (x64), which later versions do not replace";
+
     private static boolean loaded;
 
     private NativeLibraries() {}
@@ -48,7 +55,9 @@ public final class NativeLibraries {
             Files.createDirectories(preferred);
             deleteFilesIn(preferred); // left by a process that was killed while loading
             Path temporary = Path.of(System.getProperty("java.io.tmpdir"));
-            if (allowsExecution(preferred)) {
+            if (PlatformFiles.IS_WINDOWS) {
+                loadFromSharedDirectory(temporary);
+            } else if (allowsExecution(preferred)) {
                 loadFrom(preferred, PLATFORM_ADVICE);
             } else if (allowsExecution(temporary)) {
                 Path directory = Files.createTempDirectory(temporary, "millrace-native");
@@ -66,6 +75,19 @@ public final class NativeLibraries {
             throw new StartupException("cannot unpack the native libraries: " + e, e);
         }
         loaded = true;
+    }
+
+    /**
+     * Windows cannot delete a loaded DLL, so a data directory that held one could not be deleted while this process
+     * runs. All processes of the user share one directory instead, and each deletes what earlier ones have left.
+     */
+    private static void loadFromSharedDirectory(Path temporary) throws IOException {
+        Path directory = Files.createDirectories(temporary.resolve("millrace-native"));
+        Path lockFile = temporary.resolve("millrace-native.lock");
+        try (FileChannel lock = FileChannel.open(lockFile, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+            var unused = lock.lock(); // Otherwise another process could delete a DLL before it is loaded.
+            loadFrom(directory, WINDOWS_ADVICE);
+        }
     }
 
     private static void loadFrom(Path directory, String advice) throws IOException {
@@ -127,7 +149,13 @@ public final class NativeLibraries {
     private static void deleteFilesIn(Path directory) throws IOException {
         try (Stream<Path> files = Files.list(directory)) {
             for (Path file : files.toList()) {
-                Files.deleteIfExists(file);
+                try {
+                    Files.deleteIfExists(file);
+                } catch (FileSystemException e) {
+                    if (!PlatformFiles.IS_WINDOWS) { // There, a process may have loaded it.
+                        throw e;
+                    }
+                }
             }
         }
     }

@@ -24,6 +24,7 @@ import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.replica.api.RemoteStatus;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.PlatformFiles;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
@@ -221,6 +222,13 @@ public final class AdminApi {
         if (problem.isPresent()) {
             throw new TopicError.InvalidTopicName(request.getName(), problem.get()).asException();
         }
+        if (!PlatformFiles.allowsName(request.getName())) {
+            throw new TopicError.InvalidTopicName(
+                            request.getName(),
+                            "on Windows, a topic name must not end with '.', and its part before the first '.' must not"
+                                    + " be a device name such as 'con' or 'aux'")
+                    .asException();
+        }
         checkMessageBytes(request.getName(), request.getSettingsMap());
         Duration timeout = timeout(context);
         return awaitLeaders(
@@ -417,6 +425,13 @@ public final class AdminApi {
             AlterTopicRequest request, ListEdits edits, boolean dryRun, RequestContext context) {
         if (TopicName.isInternal(request.getName())) {
             throw new RequestError.InvalidRequest("name", "internal topics cannot be altered").asException();
+        }
+        if (!PlatformFiles.allowsName(request.getName())) {
+            throw new TopicError.InvalidTopicName(
+                            request.getName(),
+                            "on Windows, a topic name must not end with '.', and its part before the first '.' must not"
+                                    + " be a device name such as 'con' or 'aux'")
+                    .asException();
         }
         checkMessageBytes(request.getName(), request.getSettingsMap());
         Duration timeout = timeout(context);

@@ -65,7 +65,7 @@ public final class BackupDirectory implements Closeable {
     /** @param location a path, or the URL of an object store */
     public static BackupDirectory at(String location) {
         try {
-            boolean isUrl = location.matches("\\w+:/.*");
+            boolean isUrl = location.matches("\\w{2,}:/.*"); // A single letter is a Windows drive.
             return new BackupDirectory(ObjectStores.open(
                     isUrl ? location : Path.of(location).toUri().toString()));
         } catch (IllegalArgumentException e) {

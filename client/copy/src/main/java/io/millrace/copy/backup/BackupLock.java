@@ -2,14 +2,13 @@ package io.millrace.copy.backup;
 
 import io.millrace.copy.CopyException;
 import io.millrace.objectstore.ObjectStore;
+import io.millrace.protocol.PlatformFiles;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.channels.FileChannel;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -54,13 +53,9 @@ final class BackupLock {
         FileChannel channel = FileChannel.open(
                 path,
                 Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE),
-                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-        try {
-            if (channel.tryLock() != null) {
-                return channel;
-            }
-        } catch (OverlappingFileLockException e) {
-            // Another thread of this process has the lock.
+                PlatformFiles.permissions(path, "rw-------"));
+        if (PlatformFiles.tryLock(channel)) {
+            return channel;
         }
         channel.close();
         throw busy("");

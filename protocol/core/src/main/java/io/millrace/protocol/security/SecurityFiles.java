@@ -2,12 +2,11 @@ package io.millrace.protocol.security;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.millrace.protocol.PlatformFiles;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.PosixFilePermissions;
 
 /** Writes files by fsync and rename, so that a broker that reloads a file never reads a part of it. */
 final class SecurityFiles {
@@ -31,10 +30,8 @@ final class SecurityFiles {
                 out.write(text.getBytes(UTF_8));
                 out.getFD().sync();
             }
-            if (file.getFileSystem().supportedFileAttributeViews().contains("posix")) {
-                Files.setPosixFilePermissions(temporary, PosixFilePermissions.fromString(permissions));
-            }
-            Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
+            PlatformFiles.setPermissions(temporary, permissions);
+            PlatformFiles.replace(temporary, file);
         } finally {
             Files.deleteIfExists(temporary);
         }

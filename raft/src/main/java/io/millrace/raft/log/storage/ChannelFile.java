@@ -1,6 +1,7 @@
 package io.millrace.raft.log.storage;
 
 import com.sun.nio.file.ExtendedOpenOption;
+import io.millrace.protocol.PlatformFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -31,7 +32,7 @@ public final class ChannelFile implements StorageFile {
     /** The channel for direct writes, opened at the first large write. */
     private @Nullable FileChannel direct;
 
-    private boolean directUnsupported;
+    private boolean directUnsupported = !PlatformFiles.ALLOWS_DIRECT_IO;
 
     private ChannelFile(Path path, FileChannel channel) {
         this.path = path;
@@ -85,7 +86,7 @@ public final class ChannelFile implements StorageFile {
 
     @Override
     public int transferTo(long position, int bytes, WritableByteChannel socket) throws IOException {
-        return (int) channel.transferTo(position, bytes, socket);
+        return (int) PlatformFiles.transfer(channel, position, bytes, socket);
     }
 
     @Override

@@ -1,7 +1,7 @@
 package io.millrace.raft.log.storage;
 
+import io.millrace.protocol.PlatformFiles;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -31,7 +31,7 @@ public final class FileStorage implements Storage {
         for (Path created = absolute;
                 !created.equals(existing) && created.getParent() != null;
                 created = created.getParent()) {
-            sync(created.getParent());
+            PlatformFiles.fsync(created.getParent());
         }
         return new FileStorage(absolute);
     }
@@ -42,7 +42,7 @@ public final class FileStorage implements Storage {
         Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
         Path parent = to.toAbsolutePath().getParent();
         if (parent != null) {
-            sync(parent);
+            PlatformFiles.fsync(parent);
         }
     }
 
@@ -89,24 +89,18 @@ public final class FileStorage implements Storage {
 
     @Override
     public void rename(String from, String to) throws IOException {
-        Files.move(directory.resolve(from), directory.resolve(to), StandardCopyOption.ATOMIC_MOVE);
+        PlatformFiles.replace(directory.resolve(from), directory.resolve(to));
     }
 
     @Override
     public void syncDirectory() throws IOException {
-        sync(directory);
+        PlatformFiles.fsync(directory);
     }
 
     @Override
     public void deleteDirectory() throws IOException {
         Files.deleteIfExists(directory);
-        sync(directory.getParent() == null ? directory : directory.getParent());
-    }
-
-    private static void sync(Path directory) throws IOException {
-        try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
-            channel.force(true);
-        }
+        PlatformFiles.fsync(directory.getParent() == null ? directory : directory.getParent());
     }
 
     @Override

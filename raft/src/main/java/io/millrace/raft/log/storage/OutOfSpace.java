@@ -5,8 +5,12 @@ import org.jspecify.annotations.Nullable;
 
 /** Distinguishes a full disk, which can recover, from other disk failures. */
 public final class OutOfSpace {
-    /** The operating system's messages for ENOSPC and EDQUOT. Neither Java nor LevelDB exposes the error number. */
-    private static final List<String> ERROR_MESSAGES = List.of("No space left on device", "Disk quota exceeded");
+    /**
+     * The operating system's messages for ENOSPC and EDQUOT, and those of an English Windows for ERROR_DISK_FULL and
+     * ERROR_HANDLE_DISK_FULL. Neither Java nor LevelDB exposes the error number.
+     */
+    private static final List<String> ERROR_MESSAGES = List.of(
+            "No space left on device", "Disk quota exceeded", "not enough space on the disk", "The disk is full");
 
     private OutOfSpace() {}
 
