@@ -24,3 +24,24 @@ jobs:
     with:
       name: ${{ matrix.stage }}
       command: .ci/run ${{ matrix.stage }}
+  platform:
+    name: fast tests on ${{ matrix.os }}
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-15, windows-2025]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 17
+          cache: maven
+      - name: Install the Visual C++ runtime that LevelDB needs
+        if: runner.os == 'Windows'
+        run: choco install vcredist2010 --yes --no-progress
+      - run: mvn -B verify
