@@ -1,5 +1,7 @@
 package io.millrace.cli.quickstart;
 
+import static io.millrace.protocol.PlatformFiles.IS_WINDOWS;
+
 import io.millrace.cli.support.CliException;
 import java.io.File;
 import java.io.IOException;
@@ -20,8 +22,6 @@ import java.util.concurrent.locks.LockSupport;
  * @param typedName the name under which the user has called the script
  */
 record Launcher(Path home, String typedName) {
-    static final boolean WINDOWS = File.separatorChar == '\\';
-
     private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
 
     /** Returns the launcher, unless the CLI runs without one. */
@@ -34,12 +34,12 @@ record Launcher(Path home, String typedName) {
     /** Starts a command in the background, and returns its JVM. An interrupt does not cancel this call. */
     ProcessHandle start(Map<String, String> environment, Path output, String... arguments) throws IOException {
         Process script = spawn(command(arguments), environment, Redirect.to(output.toFile()));
-        return WINDOWS ? childJvm(script) : script.toHandle();
+        return IS_WINDOWS ? childJvm(script) : script.toHandle();
     }
 
     /** Shortens later starts and commands. Once per build, this takes up to a minute of idle CPU time. */
     void createClassArchives(Map<String, String> environment) {
-        if (WINDOWS) {
+        if (IS_WINDOWS) {
             return;
         }
         List<String> command = new ArrayList<>(List.of("nice", "-n", "19"));
@@ -53,10 +53,11 @@ record Launcher(Path home, String typedName) {
 
     private List<String> command(String... arguments) {
         List<String> command = new ArrayList<>();
-        command.add(home.resolve(WINDOWS ? "bin/millrace.cmd" : "bin/millrace").toString());
+        command.add(
+                home.resolve(IS_WINDOWS ? "bin/millrace.cmd" : "bin/millrace").toString());
         for (String argument : arguments) {
             // Java quotes a path only if it has spaces, but cmd.exe also interprets characters such as '&'.
-            command.add(WINDOWS && argument.contains(File.separator) ? '"' + argument + '"' : argument);
+            command.add(IS_WINDOWS && argument.contains(File.separator) ? '"' + argument + '"' : argument);
         }
         return command;
     }
@@ -70,7 +71,7 @@ record Launcher(Path home, String typedName) {
         variables.putAll(environment);
         variables.put("MILLRACE_SKIP_BUILD", "1");
         variables.put("MILLRACE_QUICKSTART_DETACHED", "1");
-        if (WINDOWS) {
+        if (IS_WINDOWS) {
             // The java.exe on the PATH may be a stub that starts the JVM as another process.
             variables.put("JAVA_HOME", System.getProperty("java.home"));
         }

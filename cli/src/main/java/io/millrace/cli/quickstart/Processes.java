@@ -8,13 +8,13 @@ import io.millrace.cli.quickstart.state.ClusterPlan;
 import io.millrace.cli.quickstart.state.PidFile;
 import io.millrace.cli.quickstart.state.QuickstartDirectory;
 import io.millrace.cli.support.CliException;
+import io.millrace.protocol.PlatformFiles;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -62,12 +62,7 @@ final class Processes {
         Path home = directory.broker(id);
         if (!Files.isDirectory(home)) {
             // It will hold records and password hashes.
-            if (home.getFileSystem().supportedFileAttributeViews().contains("posix")) {
-                Files.createDirectory(
-                        home, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-            } else {
-                Files.createDirectory(home);
-            }
+            Files.createDirectory(home, PlatformFiles.permissions(home, "rwx------"));
         }
         Path config = Files.writeString(
                 directory.configFile(id), BrokerConfig.of(plan, id).text());

@@ -13,6 +13,7 @@ import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Contexts;
 import io.millrace.cli.support.ExitStatus;
 import io.millrace.cli.support.ShutdownHooks;
+import io.millrace.protocol.PlatformFiles;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -102,7 +103,7 @@ final class Quickstart {
             processes.startDemo(clientEnvironment);
         }
         boolean isDefaultDirectory = directory.equals(QuickstartDirectory.at(defaultDirectory(quickstarts)));
-        Shell shell = Launcher.WINDOWS ? Shell.CMD : Shell.POSIX;
+        Shell shell = PlatformFiles.IS_WINDOWS ? Shell.CMD : Shell.POSIX;
         NextSteps.of(plan, shell, launcher.typedName(), isDefaultCluster(), isDefaultDirectory)
                 .forEach(out::println);
         launcher.createClassArchives(console.environment());

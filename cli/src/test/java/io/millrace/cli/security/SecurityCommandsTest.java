@@ -129,8 +129,7 @@ class SecurityCommandsTest {
                 new PrintStream(out, true, UTF_8),
                 Map.of("XDG_CONFIG_HOME", home.toString()),
                 false);
-        int status = MillraceCli.run(
-                console, CommandWords.split(command.replace("DIR", file("").toString())));
+        int status = MillraceCli.run(console, CommandWords.split(command.replace("DIR", file("").toString())));
         assertThat(status).as("%s: %s", command, out.toString(UTF_8)).isEqualTo(expectedStatus);
         return out.toString(UTF_8);
     }

@@ -258,7 +258,8 @@ class SchemaToolsTest {
         var in = new ByteArrayInputStream(input.getBytes(UTF_8));
         Console console = new Console(in, out, new PrintStream(out, true, UTF_8), Map.of(), false);
         assertThat(MillraceCli.run(
-                        console, CommandWords.split(command + " -b " + cluster.cluster().bootstrap())))
+                        console,
+                        CommandWords.split(command + " -b " + cluster.cluster().bootstrap())))
                 .as("%s: %s", command, out.toString(UTF_8))
                 .isEqualTo(status);
         return out.toString(UTF_8);

@@ -37,7 +37,8 @@ final class TenantCluster implements AutoCloseable {
     }
 
     void start() throws IOException {
-        String heap = "-Xmx256m -XX:+HeapDumpOnOutOfMemoryError -XX:HeapDumpPath=" + ProcessCluster.forJavaOptions(directory);
+        String heap =
+                "-Xmx256m -XX:+HeapDumpOnOutOfMemoryError -XX:HeapDumpPath=" + ProcessCluster.forJavaOptions(directory);
         for (int id : brokers) {
             processes.start(id, heap + " " + BrokerMemory.JAVA_OPTIONS);
         }

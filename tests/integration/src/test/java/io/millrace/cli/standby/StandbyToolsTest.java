@@ -259,7 +259,8 @@ class StandbyToolsTest {
     private String cli(int status, String command) {
         out.reset();
         int actual = MillraceCli.run(
-                console, CommandWords.split("standby " + command + " -b " + NEW.cluster().bootstrap()));
+                console,
+                CommandWords.split("standby " + command + " -b " + NEW.cluster().bootstrap()));
         assertThat(actual).as(out.toString(UTF_8)).isEqualTo(status);
         return out.toString(UTF_8);
     }

@@ -65,7 +65,8 @@ class StandbyCommandsTest {
                 false);
         String command = "standby " + arguments + " -b " + here.cluster().bootstrap() + " --from "
                 + (here == EAST ? WEST : EAST).cluster().bootstrap();
-        String result = MillraceCli.run(console, CommandWords.split(command)) + " " + out.toString(StandardCharsets.UTF_8);
+        String result =
+                MillraceCli.run(console, CommandWords.split(command)) + " " + out.toString(StandardCharsets.UTF_8);
         System.out.println(command + ": " + result);
         return result;
     }
