@@ -50,7 +50,7 @@
   </modules>
 
   <properties>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- Fixed, so that the same sources give the same jars. -->
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
@@ -61,35 +61,38 @@
     <akka.management.version>1.4.0</akka.management.version>
     <scala.version>2.13.18</scala.version>
     <scala.binary.version>2.13</scala.binary.version>
-    <protobuf.version>3.25.9</protobuf.version>
-    <grpc.version>1.85.1</grpc.version>
-    <netty.version>4.2.21.Final</netty.version>
-    <jackson.version>2.22.4</jackson.version>
+    <protobuf.version>4.37.1</protobuf.version>
+    <!-- Generated code refuses a runtime that is older than its protoc. Like grpc-java, ours accepts 3.25 and 4. -->
+    <protoc.version>3.25.9</protoc.version>
+    <grpc.version>1.86.0</grpc.version>
+    <netty.version>4.2.22.Final</netty.version>
+    <jackson.version>2.23.1</jackson.version>
     <slf4j.version>2.0.20</slf4j.version>
-    <logback.version>1.6.8</logback.version>
-    <micrometer.version>1.17.2</micrometer.version>
-    <prometheus.version>1.7.0</prometheus.version>
-    <opentelemetry.version>1.68.0</opentelemetry.version>
-    <aws.version>2.59.7</aws.version>
+    <logback.version>1.6.10</logback.version>
+    <micrometer.version>1.18.1</micrometer.version>
+    <prometheus.version>1.10.0</prometheus.version>
+    <opentelemetry.version>1.69.1</opentelemetry.version>
+    <aws.version>2.61.10</aws.version>
     <picocli.version>4.7.7</picocli.version>
     <leveldbjni.version>1.18.2</leveldbjni.version>
-    <lz4.version>1.14.1</lz4.version>
-    <snappy.version>1.1.10.12</snappy.version>
-    <zstd.version>1.6.0-1</zstd.version>
-    <jspecify.version>1.0.0</jspecify.version>
-    <errorprone.version>2.42.0</errorprone.version>
-    <nullaway.version>0.12.10</nullaway.version>
+    <lz4.version>1.17.1</lz4.version>
+    <snappy.version>1.1.10.13</snappy.version>
+    <zstd.version>1.6.0-3</zstd.version>
+    <jspecify.version>1.0.1</jspecify.version>
+    <errorprone.version>2.54.0</errorprone.version>
+    <nullaway.version>0.14.4</nullaway.version>
 
-    <junit.version>5.14.4</junit.version>
+    <junit.version>5.14.5</junit.version>
     <assertj.version>3.27.7</assertj.version>
+    <!-- From 1.10, its terms exclude coding agents, and it prints instructions for them in the test output. -->
     <jqwik.version>1.9.3</jqwik.version>
     <jazzer.version>0.30.0</jazzer.version>
-    <jacoco.version>0.8.14</jacoco.version>
-    <archunit.version>1.4.1</archunit.version>
+    <jacoco.version>0.8.16</jacoco.version>
+    <archunit.version>1.5.1</archunit.version>
     <!-- The source of kafka-messages, the client in tests, and the server that bin/bench starts. -->
     <kafka.version>4.4.0</kafka.version>
-    <h2.version>2.4.240</h2.version>
-    <nats.version>2.25.3</nats.version>
+    <h2.version>2.6.260</h2.version>
+    <nats.version>2.27.0</nats.version>
 
     <!-- The checks that are excluded from -Xlint:all. -->
     <lint.excluded>-processing,-serial,-classfile</lint.excluded>
@@ -131,7 +134,7 @@
         <type>pom</type>
         <scope>import</scope>
       </dependency>
-      <!-- The runtime must equal protoc: the protobuf line that this grpc-java asks for. -->
+      <!-- The runtime. The module protocol is compiled with an older one; see protoc.version. -->
       <dependency>
         <groupId>com.google.protobuf</groupId>
         <artifactId>protobuf-bom</artifactId>
@@ -308,25 +311,25 @@
       <dependency>
         <groupId>com.nimbusds</groupId>
         <artifactId>nimbus-jose-jwt</artifactId>
-        <version>10.10</version>
+        <version>10.11.2</version>
       </dependency>
       <!-- The persistent map of topics, so that a change of the metadata does not copy all of them. -->
       <dependency>
         <groupId>org.pcollections</groupId>
         <artifactId>pcollections</artifactId>
-        <version>4.0.2</version>
+        <version>5.0.0</version>
       </dependency>
       <!-- The token buckets of quotas, reassignments and compaction. -->
       <dependency>
         <groupId>com.bucket4j</groupId>
         <artifactId>bucket4j_jdk17-core</artifactId>
-        <version>8.21.0</version>
+        <version>8.24.0</version>
       </dependency>
       <!-- Matches the regular expressions of clients in linear time. -->
       <dependency>
         <groupId>com.google.re2j</groupId>
         <artifactId>re2j</artifactId>
-        <version>1.8</version>
+        <version>1.9</version>
       </dependency>
       <!-- Maps with primitive keys. Akka's remoting uses the same version. -->
       <dependency>
@@ -334,7 +337,7 @@
         <artifactId>agrona</artifactId>
         <version>1.17.1</version>
       </dependency>
-      <!-- The language of filters. This build uses protobuf 3; current ones need 4. Guava comes from grpc-java. -->
+      <!-- The language of filters. -->
       <dependency>
         <groupId>dev.cel</groupId>
         <artifactId>cel</artifactId>
@@ -429,11 +432,17 @@
         <artifactId>logback-classic</artifactId>
         <version>${logback.version}</version>
       </dependency>
+      <!-- The edition for Java, which CEL needs. grpc-java asks for the one for Android. -->
+      <dependency>
+        <groupId>com.google.guava</groupId>
+        <artifactId>guava</artifactId>
+        <version>33.8.0-jre</version>
+      </dependency>
       <!-- Protobuf's JSON mapping. Gson has the version that grpc-java uses, and Guava comes from grpc-java. -->
       <dependency>
         <groupId>com.google.code.gson</groupId>
         <artifactId>gson</artifactId>
-        <version>2.14.0</version>
+        <version>2.15.0</version>
       </dependency>
       <dependency>
         <groupId>com.google.protobuf</groupId>
@@ -633,14 +642,14 @@
       <dependency>
         <groupId>org.jetbrains.kotlin</groupId>
         <artifactId>kotlin-stdlib</artifactId>
-        <version>2.3.20</version>
+        <version>2.5.0</version>
       </dependency>
 
-      <!-- Decodes exported spans. The last release for protobuf 3. -->
+      <!-- Decodes exported spans. -->
       <dependency>
         <groupId>io.opentelemetry.proto</groupId>
         <artifactId>opentelemetry-proto</artifactId>
-        <version>1.3.2-alpha</version>
+        <version>1.11.0-alpha</version>
         <scope>test</scope>
       </dependency>
 
@@ -648,7 +657,7 @@
       <dependency>
         <groupId>dnsjava</groupId>
         <artifactId>dnsjava</artifactId>
-        <version>3.6.5</version>
+        <version>3.7.1</version>
         <scope>test</scope>
       </dependency>
 
@@ -665,6 +674,12 @@
         <groupId>io.nats</groupId>
         <artifactId>jnats</artifactId>
         <version>${nats.version}</version>
+      </dependency>
+      <!-- The version that jnats asks for is not on Central. -->
+      <dependency>
+        <groupId>org.bouncycastle</groupId>
+        <artifactId>bcprov-lts8on</artifactId>
+        <version>2.73.14</version>
       </dependency>
     </dependencies>
   </dependencyManagement>
@@ -688,17 +703,17 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-clean-plugin</artifactId>
-          <version>3.4.0</version>
+          <version>3.5.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-resources-plugin</artifactId>
-          <version>3.3.1</version>
+          <version>3.5.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-jar-plugin</artifactId>
-          <version>3.4.2</version>
+          <version>3.5.1</version>
           <configuration>
             <!-- Build test jars even with -Dmaven.test.skip, or Maven cannot resolve the modules that use them. -->
             <skip>false</skip>
@@ -707,7 +722,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-source-plugin</artifactId>
-          <version>3.3.1</version>
+          <version>3.5.0</version>
           <executions>
             <execution>
               <id>sources</id>
@@ -721,7 +736,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-javadoc-plugin</artifactId>
-          <version>3.11.2</version>
+          <version>3.12.0</version>
           <configuration>
             <doclint>all</doclint>
             <failOnWarnings>true</failOnWarnings>
@@ -743,28 +758,28 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-install-plugin</artifactId>
-          <version>3.1.3</version>
+          <version>3.2.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-deploy-plugin</artifactId>
-          <version>3.1.3</version>
+          <version>3.2.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-site-plugin</artifactId>
-          <version>3.21.0</version>
+          <version>3.22.0</version>
         </plugin>
         <!-- For scripts that download a tool. -->
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-dependency-plugin</artifactId>
-          <version>3.8.1</version>
+          <version>3.11.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-antrun-plugin</artifactId>
-          <version>3.1.0</version>
+          <version>3.2.0</version>
           <executions>
             <!-- Keeps the runtime dependencies in target/lib. An executable module binds this to a phase. -->
             <execution>
@@ -791,11 +806,11 @@
         <plugin>
           <groupId>com.diffplug.spotless</groupId>
           <artifactId>spotless-maven-plugin</artifactId>
-          <version>2.46.1</version>
+          <version>3.12.0</version>
           <configuration>
             <java>
               <palantirJavaFormat>
-                <version>2.72.0</version>
+                <version>2.103.0</version>
               </palantirJavaFormat>
               <removeUnusedImports/>
               <formatAnnotations/>
@@ -805,6 +820,32 @@
       </plugins>
     </pluginManagement>
     <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <version>3.8.0</version>
+        <executions>
+          <execution>
+            <id>required-versions</id>
+            <inherited>false</inherited>
+            <goals>
+              <goal>enforce</goal>
+            </goals>
+            <configuration>
+              <rules>
+                <requireJavaVersion>
+                  <version>[25,)</version>
+                  <message>Millrace needs JDK 25 or later, not ${java.version}. Install it, and set JAVA_HOME.</message>
+                </requireJavaVersion>
+                <requireMavenVersion>
+                  <version>[3.10,)</version>
+                  <message>Millrace needs Maven 3.10 or later, not ${maven.version}.</message>
+                </requireMavenVersion>
+              </rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
@@ -820,7 +861,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
-        <version>3.5.6</version>
+        <version>3.7.0</version>
         <configuration>
           <!-- With parallelism 1, the default on two cores, every CompletableFuture.*Async call starts a thread. -->
           <argLine>@{argLine} -Xmx${test.heap} ${test.memory} ${test.compiler} ${test.options} --enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow -Djava.util.concurrent.ForkJoinPool.common.parallelism=2 "-Djava.io.tmpdir=${project.build.directory}"</argLine>
@@ -890,7 +931,7 @@
       -->
       <id>generated-code</id>
       <activation>
-        <jdk>[17,26)</jdk>
+        <jdk>[25,27)</jdk>
         <file>
           <exists>${basedir}/src/main/proto</exists>
         </file>
@@ -916,16 +957,16 @@
               </execution>
             </executions>
             <dependencies>
-              <!-- Maven 3.8 cannot load later versions. -->
+              <!-- This must be the version of plexus-compiler-api that the plugin uses. -->
               <dependency>
                 <groupId>org.codehaus.plexus</groupId>
                 <artifactId>plexus-compiler-eclipse</artifactId>
-                <version>2.13.0</version>
+                <version>2.17.0</version>
               </dependency>
               <dependency>
                 <groupId>org.eclipse.jdt</groupId>
                 <artifactId>ecj</artifactId>
-                <version>3.46.0</version>
+                <version>3.47.0</version>
               </dependency>
             </dependencies>
           </plugin>
@@ -976,7 +1017,6 @@
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-enforcer-plugin</artifactId>
-            <version>3.6.1</version>
             <executions>
               <execution>
                 <id>enforce</id>
@@ -987,12 +1027,6 @@
                   <rules>
                     <dependencyConvergence/>
                     <banDuplicatePomDependencyVersions/>
-                    <requireJavaVersion>
-                      <version>[17,)</version>
-                    </requireJavaVersion>
-                    <requireMavenVersion>
-                      <version>[3.8,)</version>
-                    </requireMavenVersion>
                   </rules>
                 </configuration>
               </execution>

@@ -11,22 +11,21 @@ updates:
       # Later releases of Akka are not under the Apache License (docs/design/codebase.md#akka-versions).
       - dependency-name: com.typesafe.akka:*
       - dependency-name: com.lightbend.akka*
-      # Akka's artifacts are for Scala 2.13 and Jackson 2, and grpc-java needs protobuf 3.
+      # Akka's artifacts are for Scala 2.13 and Jackson 2.
       - dependency-name: org.scala-lang:*
         update-types: [version-update:semver-major]
       - dependency-name: com.fasterxml.jackson*
         update-types: [version-update:semver-major]
       - dependency-name: com.networknt:json-schema-validator
         update-types: [version-update:semver-major]
-      - dependency-name: com.google.protobuf:*
+      # See protoc.version and jqwik.version in pom.xml.
+      - dependency-name: com.google.protobuf:protoc
         update-types: [version-update:semver-major]
-      # The last releases for protobuf 3.
-      - dependency-name: dev.cel:cel
-      - dependency-name: io.opentelemetry.proto:opentelemetry-proto
+      - dependency-name: net.jqwik:*
+      # This must be the version that Akka's remoting uses.
+      - dependency-name: org.agrona:agrona
       # This must be the version that Micrometer requires.
       - dependency-name: io.prometheus:*
-      # Later releases do not run on JDK 17.
-      - dependency-name: com.google.errorprone:*
       # jqwik, ArchUnit and Jazzer must share one JUnit platform.
       - dependency-name: org.junit*
         update-types: [version-update:semver-major]
@@ -48,7 +47,7 @@ updates:
         patterns: ["*"]
 
   - package-ecosystem: github-actions
-    directory: /
+    directories: [/, /.github/actions/toolchain]
     schedule:
       interval: monthly
     groups:

@@ -56,5 +56,5 @@ echo millrace: the sources are not built: run 'mvn package -DskipTests' in "%ROO
 exit /b 1
 
 :no_java
-echo millrace: java.exe was not found: install Java 17 or later, and set JAVA_HOME to its directory 1>&2
+echo millrace: java.exe was not found: install Java 25 or later, and set JAVA_HOME to its directory 1>&2
 exit /b 1

@@ -13,6 +13,11 @@
   <name>Millrace protocol</name>
   <description>The public gRPC API: the .proto files, and the classes that are generated from them.</description>
 
+  <properties>
+    <!-- protoc reads descriptor.proto from the runtime, so their versions are equal here. -->
+    <protobuf.version>${protoc.version}</protobuf.version>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.millrace</groupId>

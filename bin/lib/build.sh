@@ -63,7 +63,7 @@ maven_package() {
   local stamp="$1" modules="$2" log="$MILLRACE_HOME/target/build.log" jar
   shift 2
   if ! command -v mvn >/dev/null; then
-    echo "millrace: the sources must be built, but 'mvn' was not found: install Maven 3.8 or later" >&2
+    echo "millrace: the sources must be built, but 'mvn' was not found: install Maven 3.10 or later" >&2
     exit 1
   fi
   echo "millrace: building $modules; this takes about a minute, and longer if Maven has to download dependencies" >&2

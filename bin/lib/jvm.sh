@@ -17,10 +17,6 @@ BROKER_FLAGS=("${OPTIONS[@]}")
 read_options elastic-heap
 ELASTIC_HEAP_FLAGS=("${OPTIONS[@]}")
 
-# Each message to an actor changes an old object. Before Java 20, G1 scans those again after almost every change, which
-# takes a sixth of the CPU time with 1,000 busy partitions. With these options, it scans them once, in the next pause.
-JAVA_17_FLAGS=(-XX:-G1UseAdaptiveConcRefinement -XX:G1ConcRefinementGreenZone=1024)
-
 # Prints the option that selects this collector, unless the user has selected one. The JVM refuses to start with two.
 # The second argument has the user's options.
 default_collector() {
@@ -32,11 +28,6 @@ default_collector() {
 # a broker's container without taking the same heap or the same JMX port.
 broker_java_options() {
   echo "${MILLRACE_JAVA_OPTS:-} ${MILLRACE_BROKER_JAVA_OPTS:-}"
-}
-
-is_java_17() {
-  local home=${JAVA_HOME:-$(readlink -f "$(command -v java)" 2>/dev/null || true)}
-  grep -qs '^JAVA_VERSION="17[."]' "${home%/bin/java}/release"
 }
 
 has_huge_pages() {
@@ -72,7 +63,6 @@ server_flags() {
   # With less than 2 GiB or one core, the JVM would choose the serial collector.
   # shellcheck disable=SC2207 # It prints one word or none.
   SERVER_FLAGS+=($(default_collector G1 "$(broker_java_options)"))
-  if is_java_17; then SERVER_FLAGS+=("${JAVA_17_FLAGS[@]}"); fi
   if [ "$1" = scaled ]; then SERVER_FLAGS+=("-XX:ErgoHeapSizeLimit=$(scaled_heap_mib)m"); fi
   if [ "$1" = elastic ]; then
     SERVER_FLAGS+=("${ELASTIC_HEAP_FLAGS[@]}")

@@ -9,7 +9,7 @@ download_sqs_jars() {
   [ ! "$directory/complete" -nt "$project" ] || return 0
   rm -rf "$directory"
   MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}" mvn -B -q -f "$project" -P "$1" \
-    org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+    org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies \
     -DincludeScope=runtime -DoutputDirectory="$directory" >&2
   touch "$directory/complete"
 }

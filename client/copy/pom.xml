@@ -38,7 +38,6 @@
     <dependency>
       <groupId>com.google.guava</groupId>
       <artifactId>guava</artifactId>
-      <version>33.6.0-android</version>
     </dependency>
     <dependency>
       <groupId>io.millrace</groupId>

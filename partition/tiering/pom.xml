@@ -23,11 +23,10 @@
       <groupId>io.millrace</groupId>
       <artifactId>millrace-partition</artifactId>
     </dependency>
-    <!-- For its cache. The version must be the one that grpc-java brings, which .ci/lint checks. -->
+    <!-- For its cache. -->
     <dependency>
       <groupId>com.google.guava</groupId>
       <artifactId>guava</artifactId>
-      <version>33.6.0-android</version>
     </dependency>
     <dependency>
       <groupId>io.millrace</groupId>

@@ -8,7 +8,7 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>3.5.16</version>
+    <version>4.2.1</version>
     <relativePath/>
   </parent>
   <groupId>com.example</groupId>
@@ -16,13 +16,14 @@
   <version>1-SNAPSHOT</version>
 
   <properties>
+    <java.version>25</java.version>
     <millrace.version>3.0.0</millrace.version>
-    <!-- Prevents the warnings of JDK 24 and later in the tests. -->
+    <!-- Prevents the JVM's warnings about native access and sun.misc.Unsafe in the tests. -->
     <argLine>--enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow</argLine>
   </properties>
 
   <dependencies>
-    <!-- It brings Netty 4.1, while the embedded broker uses 4.2. -->
+    <!-- It brings another version of Netty than the embedded broker uses. -->
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter-webflux</artifactId>

@@ -20,7 +20,7 @@
         <dependency>
           <groupId>org.elasticmq</groupId>
           <artifactId>elasticmq-rest-sqs_2.13</artifactId>
-          <version>1.6.15</version>
+          <version>1.7.1</version>
         </dependency>
       </dependencies>
     </profile>

@@ -18,13 +18,10 @@ import java.util.stream.Stream;
  * validates the text that it decodes itself, but the JDK's TLS also passes a peer's certificate to that decoder.
  */
 final class Base64Flaw {
-    private static final Version FIRST_AFFECTED = Version.parse("17.0.6");
     private static final int LAST_AFFECTED_RELEASE = 27;
 
     /** The first update of each release that has the fix. No fix is known for the releases between them. */
     private static final Map<Integer, Version> FIXES = Map.of(
-            17, Version.parse("17.0.21.1"),
-            21, Version.parse("21.0.13.1"),
             25, Version.parse("25.0.5.1"),
             27, Version.parse("27.0.1.1"));
 
@@ -58,9 +55,7 @@ final class Base64Flaw {
 
     private static boolean isAffected(Version java) {
         Version fix = FIXES.get(java.feature());
-        return java.compareTo(FIRST_AFFECTED) >= 0
-                && java.feature() <= LAST_AFFECTED_RELEASE
-                && (fix == null || java.compareTo(fix) < 0);
+        return java.feature() <= LAST_AFFECTED_RELEASE && (fix == null || java.compareTo(fix) < 0);
     }
 
     private static String optionOfThisJvm(String name) {

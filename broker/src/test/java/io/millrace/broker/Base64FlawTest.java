@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class Base64FlawTest {
-    private static final String UNPATCHED = "17.0.15+6-Debian-1deb12u1";
+    private static final String UNPATCHED = "25.0.3+9-LTS";
 
     private final Map<String, String> options =
             new HashMap<>(Map.of("UseBASE64Intrinsics", "true", "TieredStopAtLevel", "4", "UseAVX", "3"));
@@ -23,12 +23,10 @@ class Base64FlawTest {
 
     @ParameterizedTest
     @CsvSource({
-        "17.0.6+10, Java 17.0.21.1",
-        "17.0.21+9, Java 17.0.21.1",
-        "17.0.21.0.3+1, Java 17.0.21.1",
-        "21.0.13+9-LTS, Java 21.0.13.1",
-        "24.0.2+12, SECURITY.md",
         "25+36, Java 25.0.5.1",
+        "25.0.5+9, Java 25.0.5.1",
+        "25.0.5.0.3+1, Java 25.0.5.1",
+        "26.0.2+12, SECURITY.md",
         "27.0.1+8, Java 27.0.1.1"
     })
     void warningNamesTheOptionAndTheFix(String java, String fix) {
@@ -36,7 +34,7 @@ class Base64FlawTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"17.0.5+8", "17.0.21.1+2", "17.0.22+7", "21.0.13.1", "25.0.5.1+2-LTS", "27.0.1.1", "28+30"})
+    @ValueSource(strings = {"25.0.5.1+2-LTS", "25.0.6+7", "27.0.1.1", "28+30"})
     void versionWithoutTheFlawGetsNoWarning(String java) {
         assertThat(warning(java, true)).isEmpty();
     }

@@ -27,7 +27,6 @@ import io.millrace.protocol.v1.SchemaConfigResponse;
 import io.millrace.protocol.v1.SchemaDefinition;
 import io.millrace.protocol.v1.SchemaServiceGrpc;
 import io.millrace.schema.Schemas;
-import java.io.BufferedInputStream;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -109,9 +108,7 @@ public final class SchemaCommands extends CommandGroup {
                 int version = parts.length == 1 ? SchemaAdmin.LATEST : parseVersion(parts[1]);
                 schema.addReferencesBuilder().setName(name).setSubject(parts[0]).setVersion(version);
             });
-            // Without the buffer, readNBytes fails on a named pipe in Java 17.
-            try (InputStream in =
-                    file.equals("-") ? console.in() : new BufferedInputStream(new FileInputStream(file))) {
+            try (InputStream in = file.equals("-") ? console.in() : new FileInputStream(file)) {
                 byte[] text = in.readNBytes(Schemas.TEXT_BYTES_MAX);
                 if (in.read() >= 0) {
                     throw new CliException(file + " exceeds " + text.length + " bytes; split it with --reference");

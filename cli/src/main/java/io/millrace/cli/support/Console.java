@@ -40,12 +40,12 @@ public record Console(
     }
 
     /**
-     * Returns the console of this process. The launcher passes in which streams are terminals, because Java 17 cannot
-     * detect that.
+     * Returns the console of this process. The launcher passes in which streams are terminals, because Java cannot
+     * detect that for a single stream.
      */
     public static Console ofProcess() {
         return new Console(
-                System.in, // In Java 17, readNBytes of a plain FileInputStream fails on a pipe.
+                System.in,
                 new FileOutputStream(FileDescriptor.out),
                 new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8),
                 System.getenv(),

@@ -21,13 +21,12 @@ final class PatternReader {
             "w", WORD,
             "s", ranges("9-d 20 a0 1680 2000-200a 2028-2029 202f 205f 3000 feff"));
 
-    /** Properties of Unicode 17 that zod uses, and that Java 17 lacks. */
+    /** Properties of Unicode 17 that zod uses. Java 25 has only those of Unicode 16. */
     private static final Map<String, IntPredicate> EMOJI = Map.of(
             "Emoji_Component",
             ranges("23 2a 30-39 200d 20e3 fe0f 1f1e6-1f1ff 1f3fb-1f3ff 1f9b0-1f9b3 e0020-e007f"),
             "Extended_Pictographic",
-            ranges(
-                    """
+            ranges("""
                     a9 ae 203c 2049 2122 2139 2194-2199 21a9-21aa 231a-231b 2328 23cf 23e9-23f3 23f8-23fa 24c2
                     25aa-25ab 25b6 25c0 25fb-25fe 2600-2604 260e 2611 2614-2615 2618 261d 2620 2622-2623 2626 262a
                     262e-262f 2638-263a 2640 2642 2648-2653 265f-2660 2663 2665-2666 2668 267b 267e-267f 2692-2697

@@ -25,10 +25,11 @@ final class SchemaCommands {
     /** @param uses the subjects whose first versions the schema refers to */
     static RegisterSchemaRequest.Builder schema(String subject, String text, String... uses) {
         var schema = SchemaDefinition.newBuilder().setText(text);
-        Stream.of(uses).forEach(used -> schema.addReferencesBuilder()
-                .setName(used)
-                .setSubject(used)
-                .setVersion(1));
+        Stream.of(uses)
+                .forEach(used -> schema.addReferencesBuilder()
+                        .setName(used)
+                        .setSubject(used)
+                        .setVersion(1));
         return RegisterSchemaRequest.newBuilder().setSubject(subject).setSchema(schema);
     }
 
