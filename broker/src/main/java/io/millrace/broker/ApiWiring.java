@@ -87,9 +87,10 @@ final class ApiWiring {
         return new Apis.Backend(
                 newAuthenticator(),
                 resources.tls(),
-                new AccessControl(node.authorizer(this::currentMetadata), resources.audit, () -> node.topics
-                        .metadata()
-                        .role()),
+                new AccessControl(
+                        node.authorizer(this::currentMetadata),
+                        resources.audit,
+                        () -> node.topics.metadata().role()),
                 node.quotas,
                 resources.metrics.capacities(),
                 node.metadata::current,
@@ -116,10 +117,12 @@ final class ApiWiring {
                 node::isSuspected,
                 node.liveness,
                 health,
-                new StatusExchange(context, health, resources.metrics.requests(), lags, () -> node.metadata
-                        .current()
-                        .brokers()
-                        .size()),
+                new StatusExchange(
+                        context,
+                        health,
+                        resources.metrics.requests(),
+                        lags,
+                        () -> node.metadata.current().brokers().size()),
                 new BrokerDetailsExchange(context, node.liveSettings, node.diskReport),
                 new LogSurveyor(
                         context,

@@ -49,13 +49,12 @@ final class BackgroundWorkMonitoring implements CoordinatorObserver {
     @Override
     public synchronized void onUnreadable(String topic, int partition, long offset, Unreadable reason) {
         Objects.requireNonNull(counters.get(reason)).increment();
-        String detail =
-                switch (reason) {
-                    case UNKNOWN_TYPE -> "its type is from a later version";
-                    case MALFORMED -> "it is malformed";
-                    case LOST_PAYLOAD -> "it is missing or malformed, so a scheduled message is lost";
-                    case INVARIANT -> "its state has violated an invariant, which is a bug in Millrace";
-                };
+        String detail = switch (reason) {
+            case UNKNOWN_TYPE -> "its type is from a later version";
+            case MALFORMED -> "it is malformed";
+            case LOST_PAYLOAD -> "it is missing or malformed, so a scheduled message is lost";
+            case INVARIANT -> "its state has violated an invariant, which is a bug in Millrace";
+        };
         unreadableAtMillis.put(
                 new Finding(Problem.UNREADABLE_RECORD, topic + "-" + partition + "@" + offset, detail),
                 clockMillis.getAsLong());

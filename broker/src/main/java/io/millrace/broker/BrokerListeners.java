@@ -99,8 +99,9 @@ record BrokerListeners(
             return CompletableFuture.completedFuture(Done.getInstance());
         });
         shutdown.addTask(
-                CoordinatedShutdown.PhaseServiceRequestsDone(), "drain-client-requests", () -> clients.shutDown(DRAIN)
-                        .thenApply(closed -> Done.getInstance()));
+                CoordinatedShutdown.PhaseServiceRequestsDone(),
+                "drain-client-requests",
+                () -> clients.shutDown(DRAIN).thenApply(closed -> Done.getInstance()));
         return clients.bind(live.get().clientListener(), protocols);
     }
 

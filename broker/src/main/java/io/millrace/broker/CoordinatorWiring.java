@@ -99,10 +99,11 @@ final class CoordinatorWiring {
         this.settings = resources.settings;
         this.node = node;
         this.metadata = node.topics::metadata;
-        this.deadLetters =
-                new DeadLetterTopics(metadata, node.controllerClient, node.topicMemory, () -> node.liveSettings
-                        .get()
-                        .retention());
+        this.deadLetters = new DeadLetterTopics(
+                metadata,
+                node.controllerClient,
+                node.topicMemory,
+                () -> node.liveSettings.get().retention());
         this.backgroundWork =
                 new BackgroundWorkMonitoring(resources.metrics, node::compactionErrors, NodeWiring::monotonicMillis);
         this.reader = new PartitionReader(metadata, node.gateway, resources.memory.inFlight());
@@ -279,9 +280,13 @@ final class CoordinatorWiring {
 
     private RouteCoordinator newRouteCoordinator() {
         RouteCoordinator coordinator = new RouteCoordinator();
-        coordinator.connect(
-                new RouteWorker(reader, schemaResolver, producer, deadLetters, access, error -> error.describe()
-                        .message()));
+        coordinator.connect(new RouteWorker(
+                reader,
+                schemaResolver,
+                producer,
+                deadLetters,
+                access,
+                error -> error.describe().message()));
         resources.metrics.registerRoutes(coordinator);
         return coordinator;
     }

@@ -28,9 +28,11 @@ final class OverloadMonitoring {
 
         watchPort(health, clients.receiveMemory(), "memory for requests");
         watchPort(health, peers, "millrace.cluster.receive-memory");
-        health.watch(Problem.LOAD_SHED, "it has refused connections", OverloadHealth.rises(() -> REFUSALS.stream()
-                .mapToLong(clients::closeCount)
-                .sum()));
+        health.watch(
+                Problem.LOAD_SHED,
+                "it has refused connections",
+                OverloadHealth.rises(
+                        () -> REFUSALS.stream().mapToLong(clients::closeCount).sum()));
         health.watchSustained(
                 Problem.LOAD_SHED,
                 "it keeps rejecting requests with OVERLOADED",

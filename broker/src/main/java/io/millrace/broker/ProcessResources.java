@@ -89,10 +89,13 @@ final class ProcessResources implements AutoCloseable {
         closers.push(dataDirectory::close);
         try {
             PortCheck.check(settings);
-            this.tiering = new BrokerTiering(settings, this::clusterId, () -> dataDirectory
-                    .cluster()
-                    .map(cluster -> cluster.identity().replacedClusterIds())
-                    .orElse(List.of()));
+            this.tiering = new BrokerTiering(
+                    settings,
+                    this::clusterId,
+                    () -> dataDirectory
+                            .cluster()
+                            .map(cluster -> cluster.identity().replacedClusterIds())
+                            .orElse(List.of()));
             closers.push(tiering::close);
             if (dataDirectory.clusterId().isEmpty()) { // A member of a cluster must also start during an outage.
                 tiering.requireWorkingStore();

@@ -154,8 +154,9 @@ class ArchitectureTest {
                 .and()
                 .areNotAssignableTo(TimerGraphStageLogic.class) // An exception fails the stream.
                 .should()
-                .accessTargetWhere(DescribedPredicate.describe("a scheduler repeats a task", access -> access.getName()
-                        .matches("scheduleWithFixedDelay|scheduleAtFixedRate")))
+                .accessTargetWhere(DescribedPredicate.describe(
+                        "a scheduler repeats a task",
+                        access -> access.getName().matches("scheduleWithFixedDelay|scheduleAtFixedRate")))
                 .because("an exception would silently cancel the task; use PeriodicTask");
         rule.check(upperModules);
         rule.check(new ClassFileImporter()

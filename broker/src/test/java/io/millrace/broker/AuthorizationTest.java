@@ -796,8 +796,10 @@ class AuthorizationTest {
             assertThat(firstError(revoked)).isEqualTo(DENIED);
             assertThat(firstError(deleted)).isEqualTo("SESSION_EXPIRED");
             assertThat(firstError(subscription)).isEqualTo("SESSION_EXPIRED");
-            Await.until("the members have left", () -> !admin.send("DescribeGroup", fill(body("DescribeGroup")))
-                    .contains("member_id"));
+            Await.until(
+                    "the members have left",
+                    () -> !admin.send("DescribeGroup", fill(body("DescribeGroup")))
+                            .contains("member_id"));
         }
     }
 

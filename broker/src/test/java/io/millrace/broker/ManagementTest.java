@@ -589,8 +589,7 @@ class ManagementTest extends SingleBrokerTestBase {
     void contentIsTextUnlessItsFieldIsNamedBase64() throws Exception {
         String name = newTopic(1);
         String produce = "{\"topic\": \"" + name + "\", \"records\": {\"records\": [%s]}}";
-        String records =
-                """
+        String records = """
                 {"key": "test", "value": "shipped", "headers": [{"key": "a", "value": "Größe\\n"}]},
                 {"keyBase64": "AAE=", "valueBase64": "/w==", "headers": [{"key": "a", "valueBase64": "/w=="}]},
                 {"key": "", "value": null, "headers": []}""";

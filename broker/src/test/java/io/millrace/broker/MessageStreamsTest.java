@@ -58,8 +58,9 @@ class MessageStreamsTest extends SingleBrokerTestBase {
                 assertThat(response.hasResponse()).as(response.toString()).isTrue();
                 offsets.put(response.getCorrelationId(), response.getResponse().getBaseOffset());
             }
-            assertThat(offsets).hasSize(count).allSatisfy((id, offset) -> assertThat(offset)
-                    .isEqualTo(id));
+            assertThat(offsets)
+                    .hasSize(count)
+                    .allSatisfy((id, offset) -> assertThat(offset).isEqualTo(id));
 
             consumer.send(FetchStreamRequest.newBuilder()
                     .setCorrelationId(1L << 60)

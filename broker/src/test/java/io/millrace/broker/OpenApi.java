@@ -71,10 +71,13 @@ public final class OpenApi {
     /** Returns all operations in the form {@code GET /path/{parameter}}. */
     Set<String> operations() {
         Set<String> operations = new TreeSet<>();
-        specification.path("paths").properties().forEach(path -> path.getValue()
-                .fieldNames()
-                .forEachRemaining(
-                        method -> operations.add(method.toUpperCase(java.util.Locale.ROOT) + " " + path.getKey())));
+        specification
+                .path("paths")
+                .properties()
+                .forEach(path -> path.getValue()
+                        .fieldNames()
+                        .forEachRemaining(method ->
+                                operations.add(method.toUpperCase(java.util.Locale.ROOT) + " " + path.getKey())));
         return operations;
     }
 

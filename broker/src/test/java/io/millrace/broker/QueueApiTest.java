@@ -193,8 +193,9 @@ class QueueApiTest extends SingleBrokerTestBase {
         backups.importShareGroup(
                 exported.getState().toBuilder().setGroup(topic + "-restored").build());
 
-        assertThat(trace(0).getShareGroupsList()).hasSize(2).allMatch(it -> it.getSummary()
-                .startsWith("Postponed."));
+        assertThat(trace(0).getShareGroupsList())
+                .hasSize(2)
+                .allMatch(it -> it.getSummary().startsWith("Postponed."));
     }
 
     @Test

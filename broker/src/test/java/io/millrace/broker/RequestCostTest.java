@@ -127,8 +127,9 @@ class RequestCostTest {
                 String action = "POST /api/v1/actions/"
                         + method.getName().replaceAll("\\B([A-Z])", "-$1").toLowerCase(Locale.ROOT);
                 if (endpoints.contains(action)) {
-                    check(action + " " + generator, () -> client.send(action, json)
-                            .length());
+                    check(
+                            action + " " + generator,
+                            () -> client.send(action, json).length());
                 }
             }
         }

@@ -92,9 +92,10 @@ class SecurityServiceTest {
     }
 
     private static void assertFails(ErrorReason reason, ThrowingCallable call) {
-        assertThatThrownBy(call).isInstanceOfSatisfying(StatusRuntimeException.class, thrown -> assertThat(
-                        errorOf(thrown).reason())
-                .isEqualTo(reason));
+        assertThatThrownBy(call)
+                .isInstanceOfSatisfying(
+                        StatusRuntimeException.class,
+                        thrown -> assertThat(errorOf(thrown).reason()).isEqualTo(reason));
     }
 
     @Test
@@ -115,8 +116,9 @@ class SecurityServiceTest {
                 .build());
         assertThat(as(broker, "alice", "another password").getIdentity(identity).getSuperUser())
                 .isFalse();
-        assertFails(ErrorReason.NOT_AUTHENTICATED, () -> as(broker, "alice", PASSWORD)
-                .getIdentity(identity));
+        assertFails(
+                ErrorReason.NOT_AUTHENTICATED,
+                () -> as(broker, "alice", PASSWORD).getIdentity(identity));
 
         admin.deleteUser(delete("alice"));
         assertFails(ErrorReason.UNKNOWN_USER, () -> admin.deleteUser(delete("alice")));
@@ -249,8 +251,10 @@ class SecurityServiceTest {
                 .setPassword(PASSWORD)
                 .build());
 
-        Await.until("the change is audited", () -> Files.readAllLines(auditFile).stream()
-                .anyMatch(line -> line.contains("alter-user") && line.contains("audited")));
+        Await.until(
+                "the change is audited",
+                () -> Files.readAllLines(auditFile).stream()
+                        .anyMatch(line -> line.contains("alter-user") && line.contains("audited")));
         assertThat(Files.readString(auditFile)).doesNotContain(PASSWORD);
     }
 

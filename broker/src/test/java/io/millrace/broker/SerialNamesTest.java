@@ -27,8 +27,7 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("slow")
 class SerialNamesTest {
-    private static final String MANIFESTS =
-            """
+    private static final String MANIFESTS = """
             clock.request clock.response controller-reply.broker-id-taken controller-reply.broker-registered
             controller-reply.changed controller-reply.description controller-reply.failed
             controller-reply.leader-transferred controller-reply.leaders-planned controller-reply.no-such-request

@@ -324,8 +324,7 @@ class CliTest {
 
         assertThat(run("group", "reset-offsets", "g", "--to", "7", "-t", "orders:1", "-t", "events", "-t", "events:0")
                         .out())
-                .isEqualTo(
-                        """
+                .isEqualTo("""
                         TOPIC   PARTITION  BEFORE  AFTER
                         events  0          -       7
                         events  1          -       7

@@ -41,9 +41,7 @@ class ContextTest {
         run(0, "context add prod.eu -b a:1,[::1]:2");
         run(0, "context add dev -b c:3");
         run(0, "context use prod.eu");
-        assertThat(run(0, "context list"))
-                .isEqualTo(
-                        """
+        assertThat(run(0, "context list")).isEqualTo("""
                         CONTEXT  CURRENT  BOOTSTRAP SERVERS  SECURITY
                         dev      -        c:3                -
                         prod.eu  yes      a:1,[::1]:2        -

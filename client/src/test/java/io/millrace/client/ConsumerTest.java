@@ -132,8 +132,9 @@ class ConsumerTest {
         Consumer consumer = fixture.client.newConsumer();
         consumer.assign(List.of(new TopicPartition("orders", 0)));
         assertThatThrownBy(() -> consumer.poll(Duration.ofMinutes(1)))
-                .isInstanceOfSatisfying(MillraceException.class, failure -> assertThat(failure.errorCode())
-                        .isEqualTo(ErrorCode.CONNECTION_FAILED))
+                .isInstanceOfSatisfying(
+                        MillraceException.class,
+                        failure -> assertThat(failure.errorCode()).isEqualTo(ErrorCode.CONNECTION_FAILED))
                 .hasMessageContaining("cannot reach any broker at 127.0.0.1:");
     }
 

@@ -274,8 +274,9 @@ public final class FakeBroker {
         private void run(ProduceStreamRequest message, FakeCluster.PendingProduce pending) {
             ProduceStreamResponse.Builder response =
                     ProduceStreamResponse.newBuilder().setCorrelationId(message.getCorrelationId());
-            respond(() -> response.setResponse(pending.run()).build(), error -> response.setError(error)
-                    .build());
+            respond(
+                    () -> response.setResponse(pending.run()).build(),
+                    error -> response.setError(error).build());
         }
     }
 
@@ -441,17 +442,20 @@ public final class FakeBroker {
 
         @Override
         public void listTopics(ListTopicsRequest request, StreamObserver<ListTopicsResponse> observer) {
-            respond(observer, () -> ListTopicsResponse.newBuilder()
-                    .addAllTopics(request.getLinearizable() ? cluster.topics() : cluster.topicsWithStaleOnes())
-                    .build());
+            respond(
+                    observer,
+                    () -> ListTopicsResponse.newBuilder()
+                            .addAllTopics(request.getLinearizable() ? cluster.topics() : cluster.topicsWithStaleOnes())
+                            .build());
         }
 
         @Override
         public void listBrokers(ListBrokersRequest request, StreamObserver<ListBrokersResponse> observer) {
             respond(observer, () -> {
                 ListBrokersResponse.Builder listed = ListBrokersResponse.newBuilder();
-                cluster.metadata(id, List.of()).getBrokersList().forEach(broker -> listed.addBrokersBuilder()
-                        .setBroker(broker));
+                cluster.metadata(id, List.of())
+                        .getBrokersList()
+                        .forEach(broker -> listed.addBrokersBuilder().setBroker(broker));
                 return listed.build();
             });
         }

@@ -52,9 +52,11 @@ final class FakeTransactionCoordinator extends TransactionServiceGrpc.Transactio
         Transaction.Builder first = Transaction.newBuilder()
                 .setTransactionalId(request.getTransactionalId())
                 .setProducerId(producerId++);
-        FakeBroker.respond(observer, () -> BeginTransactionResponse.newBuilder()
-                .setTransaction(first)
-                .build());
+        FakeBroker.respond(
+                observer,
+                () -> BeginTransactionResponse.newBuilder()
+                        .setTransaction(first)
+                        .build());
     }
 
     @Override

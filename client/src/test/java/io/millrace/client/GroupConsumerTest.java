@@ -732,8 +732,9 @@ class GroupConsumerTest {
         pollUntil(() -> cluster.groups().members() == 1, new ArrayList<>());
 
         assertThatThrownBy(() -> frozen.commitSync(Map.of(new TopicPartition("orders", 0), new OffsetAndMetadata(3))))
-                .isInstanceOfSatisfying(MillraceException.class, rejected -> assertThat(rejected.errorCode())
-                        .isEqualTo(ErrorCode.UNKNOWN_MEMBER));
+                .isInstanceOfSatisfying(
+                        MillraceException.class,
+                        rejected -> assertThat(rejected.errorCode()).isEqualTo(ErrorCode.UNKNOWN_MEMBER));
         assertThat(cluster.groups().committed()).containsExactly("orders-0@10");
     }
 
@@ -830,8 +831,9 @@ class GroupConsumerTest {
 
         consumer.subscribe(Pattern.compile("(?=orders).*")); // RE2 has no lookahead.
         assertThatThrownBy(() -> consumer.poll(TIMEOUT))
-                .isInstanceOfSatisfying(MillraceException.class, rejected -> assertThat(rejected.errorCode())
-                        .isEqualTo(ErrorCode.INVALID_REQUEST));
+                .isInstanceOfSatisfying(
+                        MillraceException.class,
+                        rejected -> assertThat(rejected.errorCode()).isEqualTo(ErrorCode.INVALID_REQUEST));
         produce("orders", 1, 1);
         List<ConsumerRecord> records = new ArrayList<>();
         pollUntil(() -> records.size() == 1, records, consumer);
@@ -904,8 +906,9 @@ class GroupConsumerTest {
         consumer.subscribe(List.of("orders"));
         for (int i = 0; i < 2; i++) {
             assertThatThrownBy(() -> consumer.poll(TIMEOUT))
-                    .isInstanceOfSatisfying(MillraceException.class, rejected -> assertThat(rejected.errorCode())
-                            .isEqualTo(ErrorCode.INSTANCE_ID_IN_USE));
+                    .isInstanceOfSatisfying(
+                            MillraceException.class,
+                            rejected -> assertThat(rejected.errorCode()).isEqualTo(ErrorCode.INSTANCE_ID_IN_USE));
         }
         cluster.groups().setInstanceInUse(false);
         pollUntil(() -> consumer.assignment().size() == 1, new ArrayList<>(), consumer);

@@ -145,8 +145,9 @@ class MillraceClientTest {
     @ParameterizedTest
     @ValueSource(ints = {1, 2, 3})
     void changeThatIsRetriedLikeAReadMovesOnFromFrozenBrokers(int responsive) {
-        IntStream.rangeClosed(1, 3).filter(id -> id != responsive).forEach(id -> cluster.broker(id)
-                .freeze());
+        IntStream.rangeClosed(1, 3)
+                .filter(id -> id != responsive)
+                .forEach(id -> cluster.broker(id).freeze());
         var request = ResetOffsetsRequest.newBuilder().setOffset(7);
         request.addPartitionsBuilder().setTopic("orders").addPartitions(0);
 
@@ -338,8 +339,9 @@ class MillraceClientTest {
         held.awaitArrival();
         Thread.currentThread().interrupt();
         assertThatThrownBy(fixture.client::close)
-                .isInstanceOfSatisfying(MillraceException.class, failure -> assertThat(failure.errorCode())
-                        .isEqualTo(ErrorCode.INTERRUPTED));
+                .isInstanceOfSatisfying(
+                        MillraceException.class,
+                        failure -> assertThat(failure.errorCode()).isEqualTo(ErrorCode.INTERRUPTED));
         assertThat(Thread.interrupted()).isTrue();
         assertThat(failureOf(sent).errorCode()).isEqualTo(ErrorCode.CLOSED);
         assertThat(failureOf(sent).isOutcomeUnknown()).isTrue();

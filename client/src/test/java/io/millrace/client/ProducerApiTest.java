@@ -219,8 +219,9 @@ class ProducerApiTest {
 
         assertThat(producer.sendSync(value("1")).offset()).isZero();
         assertThatThrownBy(() -> producer.sendSync(value("2").withPartition(5)))
-                .isInstanceOfSatisfying(MillraceException.class, failure -> assertThat(failure.errorCode())
-                        .isEqualTo(ErrorCode.UNKNOWN_PARTITION));
+                .isInstanceOfSatisfying(
+                        MillraceException.class,
+                        failure -> assertThat(failure.errorCode()).isEqualTo(ErrorCode.UNKNOWN_PARTITION));
     }
 
     @Test

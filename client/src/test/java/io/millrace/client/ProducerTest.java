@@ -538,8 +538,8 @@ class ProducerTest {
     void recordsAppendedAfterAForcedCloseAreNotSent() {
         cluster.createTopic("orders", 1);
         CompletableFuture<Producer> closing = new CompletableFuture<>();
-        Producer producer = fixture.client.newProducer(
-                ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withInterceptor(new ProducerInterceptor() {
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withHooks(
+                ProducerHooks.NONE.withInterceptor(new ProducerInterceptor() {
                     @Override
                     public ProducerRecord onSend(ProducerRecord record) {
                         if (record.equals(value("orders", "second"))) {
@@ -762,8 +762,9 @@ class ProducerTest {
     @Test
     void unknownTopicIsReportedOnlyAfterSeveralAttempts() {
         assertThatThrownBy(() -> fixture.client.partitions("missing"))
-                .isInstanceOfSatisfying(MillraceException.class, failure -> assertThat(failure.errorCode())
-                        .isEqualTo(ErrorCode.UNKNOWN_TOPIC));
+                .isInstanceOfSatisfying(
+                        MillraceException.class,
+                        failure -> assertThat(failure.errorCode()).isEqualTo(ErrorCode.UNKNOWN_TOPIC));
         assertThat(cluster.metadataLog()).hasSize(3);
         assertThat(cluster.metadataLog().stream().map(line -> line.charAt(0)).distinct())
                 .hasSizeGreaterThan(1);
@@ -787,14 +788,18 @@ class ProducerTest {
     void deduplicatedRecordsAreReportedAsDuplicates() throws InterruptedException {
         cluster.createTopic("orders", 1);
         HeldProduce held = new HeldProduce(); // the other records accumulate meanwhile
-        cluster.nextProduce(held, append -> ProduceResponse.newBuilder()
-                .setBaseOffset(10)
-                .setRecordCount(2)
-                .addDuplicates(
-                        ProduceResponse.Duplicate.newBuilder().setRecord(1).setOffset(4))
-                .addDuplicates(
-                        ProduceResponse.Duplicate.newBuilder().setRecord(3).setOffset(10))
-                .build());
+        cluster.nextProduce(
+                held,
+                append -> ProduceResponse.newBuilder()
+                        .setBaseOffset(10)
+                        .setRecordCount(2)
+                        .addDuplicates(ProduceResponse.Duplicate.newBuilder()
+                                .setRecord(1)
+                                .setOffset(4))
+                        .addDuplicates(ProduceResponse.Duplicate.newBuilder()
+                                .setRecord(3)
+                                .setOffset(10))
+                        .build());
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withMaxInFlight(1));
         CompletableFuture<RecordMetadata> first = producer.send(value("orders", "first"));
         held.awaitArrival();

@@ -38,10 +38,11 @@ final class ManualAssignmentValidator {
                             ? "but none is being added"
                             : "but the new partitions are " + first + " to " + (first + count - 1)));
         }
-        return metadata.validateAssignment(first, assignment, replicationFactor).or(() -> IntStream.range(0, count)
-                .mapToObj(i -> validateAvailability(first + i, assignment.get(i), metadata, live))
-                .flatMap(Optional::stream)
-                .findFirst());
+        return metadata.validateAssignment(first, assignment, replicationFactor)
+                .or(() -> IntStream.range(0, count)
+                        .mapToObj(i -> validateAvailability(first + i, assignment.get(i), metadata, live))
+                        .flatMap(Optional::stream)
+                        .findFirst());
     }
 
     private static Optional<String> validateAvailability(

@@ -642,8 +642,9 @@ class ControllerDecisionsTest {
                         new MetadataResult.StaleController(9),
                         new ControllerReply.Unavailable("superseded by the controller of epoch 9")));
 
-        assertThat(replies).allSatisfy((result, reply) -> assertThat(ControllerDecisions.replyFor(result, 7))
-                .isEqualTo(reply));
+        assertThat(replies)
+                .allSatisfy((result, reply) ->
+                        assertThat(ControllerDecisions.replyFor(result, 7)).isEqualTo(reply));
         // Claims and producer ids are not requested from the controller, so they have no reply.
         assertThat(replies.keySet().stream().<Class<?>>map(Object::getClass))
                 .hasSize(MetadataResult.class.getPermittedSubclasses().length - 2)

@@ -311,8 +311,12 @@ class ControllerLeaderBalanceTest {
         assertThat(leader.replica().brokerId()).isEqualTo(2);
         leader.succeed();
         replies.expectMessage(new ControllerReply.LeaderTransferred("orders", 3, 3));
-        assertThat(describe().decisions()).first().satisfies(decision -> assertThat(decision.request())
-                .isEqualTo("transfer leadership of orders-3 from broker 1 to broker 3: requested by an administrator"));
+        assertThat(describe().decisions())
+                .first()
+                .satisfies(
+                        decision -> assertThat(decision.request())
+                                .isEqualTo(
+                                        "transfer leadership of orders-3 from broker 1 to broker 3: requested by an administrator"));
     }
 
     @Test

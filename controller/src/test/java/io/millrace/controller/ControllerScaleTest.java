@@ -42,11 +42,17 @@ class ControllerScaleTest {
     private static void placementIsEvenAndSpreadOverRacks(ScaleSimulation cluster) {
         cluster.createTopics(TOPICS, PARTITIONS_PER_TOPIC);
         int[] replicas = new int[BROKERS + 1];
-        cluster.metadata.topics().values().forEach(topic -> topic.partitions().forEach(ids -> {
-            assertThat(ids.stream().map(ScaleSimulation::rackOf).distinct().count())
-                    .isEqualTo(3);
-            ids.forEach(id -> replicas[id]++);
-        }));
+        cluster.metadata
+                .topics()
+                .values()
+                .forEach(topic -> topic.partitions().forEach(ids -> {
+                    assertThat(ids.stream()
+                                    .map(ScaleSimulation::rackOf)
+                                    .distinct()
+                                    .count())
+                            .isEqualTo(3);
+                    ids.forEach(id -> replicas[id]++);
+                }));
         var range = Arrays.stream(replicas).skip(1).summaryStatistics();
         print(
                 cluster,

@@ -172,10 +172,11 @@ final class ControllerSimulation {
                         id -> new ReassigningGroup(bootstrapReplicas));
             }
         }
-        groups.keySet().removeIf(id -> applied.next()
-                .topic(id.topic())
-                .filter(topic -> topic.id() == id.topicId())
-                .isEmpty());
+        groups.keySet()
+                .removeIf(id -> applied.next()
+                        .topic(id.topic())
+                        .filter(topic -> topic.id() == id.topicId())
+                        .isEmpty());
         return applied.result();
     }
 

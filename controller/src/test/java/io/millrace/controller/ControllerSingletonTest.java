@@ -40,16 +40,15 @@ import org.junit.jupiter.api.Test;
 /** Tests the controller on a real single-node Akka cluster, with a metadata group that commits immediately. */
 class ControllerSingletonTest {
     private static final Duration TIMEOUT = Await.TIMEOUT;
-    private static final Config CONFIG = ConfigFactory.parseString(
-                    """
+    private static final Config CONFIG =
+            ConfigFactory.parseString("""
                     akka.actor.provider = cluster
                     akka.remote.artery.canonical { hostname = "127.0.0.1", port = 0 }
                     akka.cluster.roles = ["broker-1"]
                     akka.cluster.jmx.enabled = off
                     # The shutdown may ask a singleton manager that is just stopping, and then waits for this time.
                     akka.coordinated-shutdown.phases.cluster-exiting.timeout = 1 s
-                    """)
-            .withFallback(ConfigFactory.load("application-test"));
+                    """).withFallback(ConfigFactory.load("application-test"));
     private static final ActorTestKit KIT = ActorTestKit.create("millrace", CONFIG);
 
     @BeforeAll

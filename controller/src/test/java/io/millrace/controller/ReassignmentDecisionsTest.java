@@ -234,8 +234,9 @@ class ReassignmentDecisionsTest {
         assertThat(changed.topic("orders").orElseThrow().targetReplicas(0)).containsExactly(4, 2, 3);
         assertThat(replyOf(reassign(changed, false, to("orders", 0, 4, 2, 3))))
                 .as("a repeated request is a no-op")
-                .isInstanceOfSatisfying(ControllerReply.ReassignmentsPlanned.class, plan -> assertThat(plan.moves())
-                        .isEmpty());
+                .isInstanceOfSatisfying(
+                        ControllerReply.ReassignmentsPlanned.class,
+                        plan -> assertThat(plan.moves()).isEmpty());
     }
 
     // Replication factor

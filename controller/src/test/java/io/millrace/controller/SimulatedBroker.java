@@ -321,14 +321,15 @@ final class SimulatedBroker implements SimulatedBrokers.BrokerProcess {
     /** Reports the completed reassignments of the partitions led here. */
     private void reportReassignments() {
         List<MetadataCommand.PartitionReassigned> done = new ArrayList<>();
-        cluster.groups().forEach((name, replica) -> name.topicIn(metadata)
-                .flatMap(topic -> topic.reassignment(name.partition()))
-                .filter(reassignment -> reassignment.target().isPresent()
-                        && replica.settledOn(id)
-                                .equals(Optional.of(
-                                        Set.copyOf(reassignment.target().get()))))
-                .ifPresent(reassignment -> done.add(new MetadataCommand.PartitionReassigned(
-                        name.topic(), name.topicId(), name.partition(), reassignment.index()))));
+        cluster.groups()
+                .forEach((name, replica) -> name.topicIn(metadata)
+                        .flatMap(topic -> topic.reassignment(name.partition()))
+                        .filter(reassignment -> reassignment.target().isPresent()
+                                && replica.settledOn(id)
+                                        .equals(Optional.of(
+                                                Set.copyOf(reassignment.target().get()))))
+                        .ifPresent(reassignment -> done.add(new MetadataCommand.PartitionReassigned(
+                                name.topic(), name.topicId(), name.partition(), reassignment.index()))));
         reportedReassignments.addAll(done);
         report(done);
     }

@@ -89,8 +89,10 @@ class EmbeddedClusterTest {
                     producer.sendBatch(List.of(now, now, inMicros, now)).join();
 
             assertThat(results.get(2))
-                    .isInstanceOfSatisfying(SendResult.Failed.class, failed -> assertThat(failed.exception())
-                            .hasMessageContaining("message.timestamp.after.max.ms"));
+                    .isInstanceOfSatisfying(
+                            SendResult.Failed.class,
+                            failed -> assertThat(failed.exception())
+                                    .hasMessageContaining("message.timestamp.after.max.ms"));
             assertThat(client.reader("orders", 0).offsets().join().latest()).isEqualTo(3);
 
             assertThat(producer.sendBatch(List.of(now, inMicros, now), BatchMode.ATOMIC)

@@ -234,12 +234,11 @@ public sealed interface RecordError extends ApiError {
 
         @Override
         public ErrorDescription describe() {
-            Code status =
-                    switch (code) {
-                        case 409, 42205, 42206 -> Code.FAILED_PRECONDITION;
-                        case 50001 -> Code.DATA_LOSS;
-                        default -> code / 100 == 404 ? Code.NOT_FOUND : Code.INVALID_ARGUMENT;
-                    };
+            Code status = switch (code) {
+                case 409, 42205, 42206 -> Code.FAILED_PRECONDITION;
+                case 50001 -> Code.DATA_LOSS;
+                default -> code / 100 == 404 ? Code.NOT_FOUND : Code.INVALID_ARGUMENT;
+            };
             return error(status, ErrorReason.SCHEMA_ERROR, ClientText.escape(problem, PROBLEM_LENGTH_MAX))
                     .with("code", code);
         }

@@ -34,12 +34,11 @@ public sealed interface TransactionError extends ApiError {
 
         @Override
         public ErrorDescription describe() {
-            String origin =
-                    switch (cause) {
-                        case CLIENT -> "its producer";
-                        case TIMEOUT -> "its timeout; commit sooner, or increase the timeout";
-                        case OPERATOR -> "an operator";
-                    };
+            String origin = switch (cause) {
+                case CLIENT -> "its producer";
+                case TIMEOUT -> "its timeout; commit sooner, or increase the timeout";
+                case OPERATOR -> "an operator";
+            };
             return transactionError(
                             transactionalId,
                             Code.ABORTED,

@@ -26,8 +26,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class AvroSchemaTest {
-    static final String ORDER =
-            """
+    static final String ORDER = """
             {'type':'record','name':'Order','namespace':'shop','doc':'An order','z':1,'a':2,'fields':[
               {'name':'id','type':'long'},
               {'name':'note','type':{'type':'string','java-class':'no.such.Class'},'default':'é\\n'},
@@ -59,11 +58,7 @@ class AvroSchemaTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             {'price':1}                           | field id: it is missing
             {'id':1,'price':1.001}                | field price: expected a number with precision 6
             {'id':1,'price':1e999999999}          | exponent
@@ -75,11 +70,7 @@ class AvroSchemaTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             'int'                           | 0000               | bytes after
             'int'                           | ffffffff1f         | out of range
             'boolean'                       | 02                 | 0 or 1
@@ -181,35 +172,31 @@ class AvroSchemaTest {
     }
 
     private static String randomType(Random random, int depth) {
-        String type =
-                switch (random.nextInt(depth == 0 ? 2 : 6)) {
-                    case 0 -> pick(random, "'int'", "'long'", "'double'", "'string'", "'bytes'");
-                    case 1 ->
-                        "{'name':'E',"
-                                + pick(
-                                        random,
-                                        "'type':'fixed','size':1}",
-                                        "'type':'fixed','size':2}",
-                                        "'type':'enum','symbols':['A']}",
-                                        "'type':'enum','symbols':['A','B']}",
-                                        "'type':'enum','symbols':['B'],'default':'B'}");
-                    case 2 ->
-                        pick(random, "{'type':'array','items':", "{'type':'map','values':")
-                                + randomType(random, depth - 1) + "}";
-                    default -> {
-                        String name = pick(random, "R", "R", "S") + depth;
-                        yield "{'type':'record','name':'%s','aliases':['R%d'],'fields':[{'name':%s,'type':%s}%s]}"
-                                .formatted(
-                                        name,
-                                        depth,
-                                        pick(random, "'a'", "'a'", "'b','aliases':['a']"),
-                                        randomType(random, depth - 1),
-                                        pick(
-                                                random,
-                                                "",
-                                                ",{'name':'c','type':['null','" + name + "'],'default':null}"));
-                    }
-                };
+        String type = switch (random.nextInt(depth == 0 ? 2 : 6)) {
+            case 0 -> pick(random, "'int'", "'long'", "'double'", "'string'", "'bytes'");
+            case 1 ->
+                "{'name':'E',"
+                        + pick(
+                                random,
+                                "'type':'fixed','size':1}",
+                                "'type':'fixed','size':2}",
+                                "'type':'enum','symbols':['A']}",
+                                "'type':'enum','symbols':['A','B']}",
+                                "'type':'enum','symbols':['B'],'default':'B'}");
+            case 2 ->
+                pick(random, "{'type':'array','items':", "{'type':'map','values':") + randomType(random, depth - 1)
+                        + "}";
+            default -> {
+                String name = pick(random, "R", "R", "S") + depth;
+                yield "{'type':'record','name':'%s','aliases':['R%d'],'fields':[{'name':%s,'type':%s}%s]}"
+                        .formatted(
+                                name,
+                                depth,
+                                pick(random, "'a'", "'a'", "'b','aliases':['a']"),
+                                randomType(random, depth - 1),
+                                pick(random, "", ",{'name':'c','type':['null','" + name + "'],'default':null}"));
+            }
+        };
         return random.nextInt(3) == 0 ? "['null'," + type + "]" : type;
     }
 

@@ -78,11 +78,7 @@ class JsonSchemaTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             'pattern':'^(?!^[-+.]*$)[+-]?0*[0-9]*[.]?[0-9]*$' | '-1.50' | '+.'     | does not match
             'patternProperties':{'^(?!x)':false} | {'x':1}      | {'y':1}          | false
             'pattern':'^.{2,1000}$'          | 'ab'             | 'a'              | does not match
@@ -122,10 +118,7 @@ class JsonSchemaTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             a~1b        | a/b
             ~01         | ~1
             a%7E1b      | a/b
@@ -221,11 +214,7 @@ class JsonSchemaTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             'type':'integer'    | 'type':'number'                              | type number
             'type':'string'     | 'oneOf':[{'type':'null'},{'type':'string'}]  | value null
             'enum':['a']        | 'enum':['a','b']                             | value "b"
@@ -304,23 +293,19 @@ class JsonSchemaTest {
     }
 
     private record Generator(Random shape, Random mutations, boolean latest) {
-        private static final String[] LEAVES =
-                """
+        private static final String[] LEAVES = """
                 'type':'integer' 'type':'number' 'type':'object' 'type':'array' 'type':['string','null'] 'const':N
                 'enum':[N,'a',null] 'minimum':N 'maximum':N.5 'exclusiveMinimum':N 'exclusiveMaximum':N 'multipleOf':2
                 'multipleOf':0.5 'minLength':N 'maxLength':N 'pattern':'a' 'pattern':'b' 'minItems':N 'maxItems':N
                 'uniqueItems':true 'required':['a'] 'required':['b'] 'maxProperties':N 'additionalProperties':false
-                'items':{'$ref':'#'} 'properties':{'a':{'$ref':'#'}} 'dependencies':{'a':['b']} REF REF"""
-                        .split("\\s+", -1);
-        private static final String[] NESTED =
-                """
+                'items':{'$ref':'#'} 'properties':{'a':{'$ref':'#'}} 'dependencies':{'a':['b']} REF REF""".split("\\s+", -1);
+        private static final String[] NESTED = """
                 'allOf':[@,@] 'anyOf':[@,@] 'oneOf':[@,@] 'not':@ 'if':@,'then':@,'else':@ 'items':@ 'contains':@ TUPLE
                 'properties':{'a':@} 'properties':{'a':@,'b':@} 'additionalProperties':@ 'patternProperties':{'a':@}
                 'patternProperties':{'b':@},'additionalProperties':@ 'propertyNames':@
                 'allOf':[{REF}],'unevaluatedProperties':false 'properties':{'a':@},'unevaluatedProperties':@
                 'anyOf':[{'properties':{'a':@}},{'properties':{'b':@}}],'unevaluatedProperties':false
-                'unevaluatedProperties':false 'unevaluatedItems':@"""
-                        .split("\\s+", -1);
+                'unevaluatedProperties':false 'unevaluatedItems':@""".split("\\s+", -1);
 
         String document() {
             return "{" + (latest ? LATEST : "") + keywords(2).replace("REF", "'$ref':'#/definitions/d'")

@@ -13,7 +13,8 @@ import java.util.UUID;
  * @param keepsClusterId true for a {@link RestoreAcceptance}
  */
 record RecoveryRequest(
-        List<SurvivorReport> survivors, @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean keepsClusterId) {
+        List<SurvivorReport> survivors,
+        @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean keepsClusterId) {
     static final ObjectMapper JSON = new ObjectMapper();
 
     /**

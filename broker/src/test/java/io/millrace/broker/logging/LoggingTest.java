@@ -107,9 +107,10 @@ class LoggingTest {
         }
 
         assertThat(file).content().contains("in the next file").doesNotContain("xxx");
-        assertThat(oldFiles()).hasSize(3).last().satisfies(old -> assertThat(old)
-                .content()
-                .contains("9 xxx"));
+        assertThat(oldFiles())
+                .hasSize(3)
+                .last()
+                .satisfies(old -> assertThat(old).content().contains("9 xxx"));
     }
 
     @Test
@@ -131,9 +132,12 @@ class LoggingTest {
         logger.detachAndStopAllAppenders();
 
         assertThat(file).content().contains("tomorrow").doesNotContain("today");
-        assertThat(oldFiles()).hasSize(14).last().satisfies(old -> assertThat(old)
-                .hasFileName("broker.log." + today + ".0")
-                .content()
-                .contains("today"));
+        assertThat(oldFiles())
+                .hasSize(14)
+                .last()
+                .satisfies(old -> assertThat(old)
+                        .hasFileName("broker.log." + today + ".0")
+                        .content()
+                        .contains("today"));
     }
 }

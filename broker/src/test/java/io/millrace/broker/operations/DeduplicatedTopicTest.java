@@ -63,8 +63,9 @@ class DeduplicatedTopicTest extends SingleBrokerTestBase {
         assertThat(response.getDuplicate()).isFalse();
         assertThat(response.getDuplicatesList()).containsExactly(duplicate(1, 0), duplicate(3, 1));
         assertThat(response.getResultsList())
-                .extracting(result -> result.getWritten().getOffset(), result -> result.getWritten()
-                        .getDuplicate())
+                .extracting(
+                        result -> result.getWritten().getOffset(),
+                        result -> result.getWritten().getDuplicate())
                 .containsExactly(tuple(1L, false), tuple(0L, true), tuple(2L, false), tuple(1L, true));
 
         ProduceResponse nothingNew = messages.produce(records(topic, 0, value("c")));

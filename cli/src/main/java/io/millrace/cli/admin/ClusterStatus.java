@@ -252,10 +252,12 @@ final class ClusterStatus {
                 .append(", for ")
                 .append(age(Duration.between(Instant.ofEpochMilli(problem.getSinceMillis()), at)))
                 .append('\n');
-        problem.getAffectedList().stream().limit(AFFECTED_SHOWN).forEach(resource -> text.append("  ")
-                .append(resource.getSubject())
-                .append(resource.getDetail().isEmpty() ? "" : ": " + resource.getDetail())
-                .append('\n'));
+        problem.getAffectedList().stream()
+                .limit(AFFECTED_SHOWN)
+                .forEach(resource -> text.append("  ")
+                        .append(resource.getSubject())
+                        .append(resource.getDetail().isEmpty() ? "" : ": " + resource.getDetail())
+                        .append('\n'));
         if (problem.getCount() > AFFECTED_SHOWN) {
             text.append("  and ").append(problem.getCount() - AFFECTED_SHOWN).append(" more\n");
         }
@@ -280,8 +282,10 @@ final class ClusterStatus {
                 .with("status", status().name())
                 .with("controllerId", cluster.hasControllerId() ? cluster.getControllerId() : null)
                 .with("brokers", cluster.getBrokersList(), this::brokerJson)
-                .with("topics", topics, topic -> JsonObject.of("name", topic.getName())
-                        .with("partitions", topic.getPartitionsList()))
+                .with(
+                        "topics",
+                        topics,
+                        topic -> JsonObject.of("name", topic.getName()).with("partitions", topic.getPartitionsList()))
                 .with("problems", problems);
     }
 

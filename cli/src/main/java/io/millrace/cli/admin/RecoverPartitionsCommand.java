@@ -44,8 +44,7 @@ final class RecoverPartitionsCommand extends ClientCommand {
     /** The brokers read the end of each log within one request's timeout. */
     private static final int PARTITIONS_PER_REQUEST = 200;
 
-    private static final String CAVEATS =
-            """
+    private static final String CAVEATS = """
 
             The survivors cannot know how much the lost replicas had acknowledged. In addition:
             - Records that were never acknowledged may become visible, in place of acknowledged ones.

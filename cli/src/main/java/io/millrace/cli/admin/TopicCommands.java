@@ -65,8 +65,7 @@ public final class TopicCommands implements Runnable {
     private static final int LEADER_WAIT_MILLIS = 2_000;
 
     /** A test checks the names against those that the controller accepts. */
-    private static final String SETTINGS_HELP =
-            """
+    private static final String SETTINGS_HELP = """
 
             SETTING                          DEFAULT   MEANING
             cleanup.policy                   delete    delete, compact, or compact,delete

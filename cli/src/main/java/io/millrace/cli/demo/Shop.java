@@ -45,8 +45,7 @@ final class Shop {
     private static final String REMINDERS = "demo-reminders";
     private static final String PAYMENTS = "demo-payments";
     private static final String EMAILS = "demo-emails";
-    private static final String PAYMENT_SCHEMA =
-            """
+    private static final String PAYMENT_SCHEMA = """
             {"type": "record", "name": "Payment", "namespace": "demo", "fields": [
               {"name": "customer", "type": "string"},
               {"name": "amountCents", "type": "int"},
@@ -84,10 +83,13 @@ final class Shop {
     /** Creates what is missing. The dead-letter topic too, which could not be created while a broker is down. */
     void createResources() {
         Map.of(ORDERS, 6, EU_ORDERS, 2, INVOICES, 3, REMINDERS, 1, PAYMENTS, 1, EMAILS, 1, ORDERS + ".dlq", 1)
-                .forEach((topic, partitions) -> ignoring(ErrorCode.TOPIC_ALREADY_EXISTS, () -> client.admin()
-                        .createTopic(topic, partitions, Admin.REPLICATION_FACTOR_DEFAULT, RETENTION)));
-        ignoring(ErrorCode.ROUTE_ALREADY_EXISTS, () -> client.routes()
-                .create("demo-eu", ORDERS, EU_ORDERS, "headers.region == 'eu'"));
+                .forEach((topic, partitions) -> ignoring(
+                        ErrorCode.TOPIC_ALREADY_EXISTS,
+                        () -> client.admin()
+                                .createTopic(topic, partitions, Admin.REPLICATION_FACTOR_DEFAULT, RETENTION)));
+        ignoring(
+                ErrorCode.ROUTE_ALREADY_EXISTS,
+                () -> client.routes().create("demo-eu", ORDERS, EU_ORDERS, "headers.region == 'eu'"));
         client.queueAdmin().alterGroup(SHIPPING_GROUP, Map.of("ordering", "key", "retry.backoff.ms", "3000"));
     }
 

@@ -295,7 +295,10 @@ public final class ConsumeCommand implements Runnable {
     }
 
     /** The result of one fetch. */
-    private record FetchResult(PartitionCursor cursor, @Nullable FetchedRecords fetched, @Nullable Throwable thrown) {}
+    private record FetchResult(
+            PartitionCursor cursor,
+            @Nullable FetchedRecords fetched,
+            @Nullable Throwable thrown) {}
 
     /**
      * The loop that prints fetched records. Each partition has either one fetch in flight or one result queued, which

@@ -273,15 +273,13 @@ public final class SecurityCommands extends CommandGroup {
                     .append("  admin.password  the password of the super user '" + admin + "'\n");
             brokerHosts.forEach((id, own) ->
                     text.append("  %-15s for %s\n".formatted("broker-" + id + "/", String.join(", ", own))));
-            return text
-                    + """
+            return text + """
 
                     Next steps:
                       1. Copy each broker-ID directory to its broker. Only its owner can read the key.
                       2. Add this line to the broker's configuration file, or pass the file with --config:
                            include required(file("%s"))
-                    """
-                            .formatted(files.brokerConfig(brokerHosts.firstKey()));
+                    """.formatted(files.brokerConfig(brokerHosts.firstKey()));
         }
     }
 
@@ -353,15 +351,13 @@ public final class SecurityCommands extends CommandGroup {
             Path own = Files.createDirectories(files.path().resolve("client-" + name));
             Pem.writeCertificates(own.resolve("ca.pem"), Pem.readCertificates(files.caFile()));
             issued.write(own.resolve("cert.pem"), own.resolve("key.pem"));
-            console.print(
-                    """
+            console.print("""
                     issued a certificate for User:%1$s, valid until %2$s
 
                     Next steps:
                       millrace acl add --principal User:%1$s --producer --topic TOPIC
                       millrace whoami --tls-ca %3$s/ca.pem --tls-cert %3$s/cert.pem --tls-key %3$s/key.pem
-                    """
-                            .formatted(name, expiry(files, issued), own));
+                    """.formatted(name, expiry(files, issued), own));
         }
     }
 }

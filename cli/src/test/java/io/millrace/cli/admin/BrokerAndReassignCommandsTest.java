@@ -106,18 +106,14 @@ class BrokerAndReassignCommandsTest {
                         .setLive(true))
                 .addOverrides(ConfigOverrides.newBuilder().setBrokerId(2).putSettings("retention-time", "7 days"))
                 .build();
-        assertThat(ConfigCommands.Describe.settings(config).toString())
-                .isEqualTo(
-                        """
+        assertThat(ConfigCommands.Describe.settings(config).toString()).isEqualTo("""
                         SETTING                    VALUE  SOURCE   LOCATION  DYNAMIC
                         millrace.client.port       9093   FILE     b.conf:3  no
                         millrace.max-message-size  5      DEFAULT  -         yes
                         """);
         assertThat(ConfigCommands.Describe.overrides(config, true))
                 .isEqualTo("no cluster-wide dynamic overrides are set\n");
-        assertThat(ConfigCommands.Describe.overrides(config, false))
-                .isEqualTo(
-                        """
+        assertThat(ConfigCommands.Describe.overrides(config, false)).isEqualTo("""
                         SCOPE     SETTING         VALUE
                         broker 2  retention-time  7 days
                         """);
@@ -165,8 +161,7 @@ class BrokerAndReassignCommandsTest {
                                 .setCause(Reassignment.Cause.DRAIN)
                                 .setBlockedReason("orders-1 has no leader")
                                 .build())))
-                .isEqualTo(
-                        """
+                .isEqualTo("""
                         PARTITION  FROM  TO   CAUSE      BLOCKED BY
                         orders-0   1,2   1,3  requested  -
                         orders-1   2,1   3,1  drain      orders-1 has no leader
@@ -177,9 +172,7 @@ class BrokerAndReassignCommandsTest {
     void brokerListShowsDrainProgressAndBlockedReason() {
         List<BrokerState> brokers = List.of(
                 listing(1, false, 7, ""), listing(2, true, 3, "orders-0 has no leader"), listing(3, true, 0, ""));
-        assertThat(BrokerCommands.ListAll.table(brokers))
-                .isEqualTo(
-                        """
+        assertThat(BrokerCommands.ListAll.table(brokers)).isEqualTo("""
                         BROKER  ADDRESS    STATE                 RACK  REPLICAS  LEADERS  REASSIGNING  METADATA
                         1       host:9092  up                    -     7         0        0            voter
                         2       host:9092  up, draining: 3 left  -     3         0        0            voter
@@ -253,9 +246,7 @@ class BrokerAndReassignCommandsTest {
                 .addBrokers(load(2, totals(1, 0, MIB, 9 * MIB, 1.5), totals(0, 0, 0, 0, 0)))
                 .addBrokers(load(3, totals(0, 0, 0, 0, 0), totals(1, 0, MIB, 9 * MIB, 1.5)))
                 .build();
-        assertThat(ReassignmentPrinter.plan(plan, true))
-                .isEqualTo(
-                        """
+        assertThat(ReassignmentPrinter.plan(plan, true)).isEqualTo("""
                         1 partition would be moved
                         PARTITION  FROM  TO   REASON
                         orders-0   1,2   1,3  broker 2 is draining

@@ -23,9 +23,7 @@ class RebalanceLeadersTest {
                         .setTo(2)
                         .setReason("broker 1 is overloaded"))
                 .build();
-        assertThat(ClusterCommand.RebalanceLeaders.format(plan, true))
-                .isEqualTo(
-                        """
+        assertThat(ClusterCommand.RebalanceLeaders.format(plan, true)).isEqualTo("""
                 would move 1 leader
                 PARTITION  FROM  TO  REASON
                 orders-3   1     2   broker 1 is overloaded

@@ -51,8 +51,7 @@ class RebalanceReplicasTest {
     @Test
     void planShowsReasonsAndResultingLoads() {
         assertThat(ClusterCommand.RebalanceReplicas.format(planOf(ONE, true), true))
-                .isEqualTo(
-                        """
+                .isEqualTo("""
                 1 partition would be moved
                 PARTITION  FROM  TO   REASON
                 orders-3   1,4   2,4  broker 1 carries 150 % of the mean

@@ -25,8 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 @DisabledOnOs(OS.WINDOWS)
 @SuppressWarnings("NullAway.Init") // Set by JUnit and by createLauncher.
 class ProcessesTest {
-    private static final String LAUNCHER =
-            """
+    private static final String LAUNCHER = """
             #!/bin/sh
             [ -z "$FAILURE" ] || { echo "$FAILURE"; exit 1; }
             [ "$1" != demo ] || echo "the demo is running on $MILLRACE_BOOTSTRAP"

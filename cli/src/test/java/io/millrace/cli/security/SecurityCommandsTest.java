@@ -89,10 +89,7 @@ class SecurityCommandsTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             security init DIR --broker 1=a --broker 2=b:9092      | Invalid host 'b:9092'
             security init DIR --admin a"b                         | Invalid user name
             whoami --tls-cert cert.pem                            | must be given together

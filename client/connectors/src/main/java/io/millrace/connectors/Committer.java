@@ -33,13 +33,15 @@ public final class Committer {
      */
     public static <K, V> Sink<LeasedMessage<K, V>, CompletionStage<Done>> ackSink() {
         return Flow.<LeasedMessage<K, V>>create()
-                .mapAsyncUnordered(1_000, message -> message.ack().exceptionally(thrown -> {
-                    MillraceException failure = Futures.unwrap(thrown);
-                    if (RetryRules.isAccessDenied(failure)) {
-                        throw failure;
-                    }
-                    return Done.done(); // The consumer has logged the failure.
-                }))
+                .mapAsyncUnordered(
+                        1_000,
+                        message -> message.ack().exceptionally(thrown -> {
+                            MillraceException failure = Futures.unwrap(thrown);
+                            if (RetryRules.isAccessDenied(failure)) {
+                                throw failure;
+                            }
+                            return Done.done(); // The consumer has logged the failure.
+                        }))
                 .toMat(Sink.ignore(), Keep.right());
     }
 

@@ -188,17 +188,19 @@ class ConsumersTest extends StreamTestBase {
         write(1, numbers(0, 11));
         CountDownLatch atEnd = new CountDownLatch(2);
         var first = Consumers.committablePartitionedSource(settings, subscription)
-                .mapAsyncUnordered(2, pair -> pair.second()
-                        .filter(message -> {
-                            if (message.record().offset() == 10) {
-                                atEnd.countDown();
-                            }
-                            return message.record().offset() < 10;
-                        })
-                        .map(CommittableMessage::committableOffset)
-                        .via(Committer.flow(1_000, Duration.ofHours(1)))
-                        .run(SYSTEM)
-                        .thenApply(done -> pair.first()))
+                .mapAsyncUnordered(
+                        2,
+                        pair -> pair.second()
+                                .filter(message -> {
+                                    if (message.record().offset() == 10) {
+                                        atEnd.countDown();
+                                    }
+                                    return message.record().offset() < 10;
+                                })
+                                .map(CommittableMessage::committableOffset)
+                                .via(Committer.flow(1_000, Duration.ofHours(1)))
+                                .run(SYSTEM)
+                                .thenApply(done -> pair.first()))
                 .toMat(Sink.queue(), Keep.both())
                 .run(SYSTEM);
         atEnd.await();
@@ -218,15 +220,18 @@ class ConsumersTest extends StreamTestBase {
         var running = Consumers.queueSource(integers, QueueSettings.DEFAULT, input)
                 .take(4)
                 .mapAsyncUnordered(
-                        4, message -> (message.deliveryCount() == 1 ? message.release("busy") : message.ack())
+                        4,
+                        message -> (message.deliveryCount() == 1 ? message.release("busy") : message.ack())
                                 .thenApply(done -> message.record().value() + "#" + message.deliveryCount()))
                 .toMat(Sink.seq(), DrainingControl::new)
                 .run(SYSTEM);
 
         assertThat(join(running.streamCompletion())).containsExactlyInAnyOrder("1#1", "1#2", "2#1", "2#2");
         join(running.drainAndShutdown());
-        Await.until("the backlog is empty", () -> CLIENT.queueAdmin().describeGroup(group).partitions().stream()
-                .allMatch(one -> one.backlog() == 0));
+        Await.until(
+                "the backlog is empty",
+                () -> CLIENT.queueAdmin().describeGroup(group).partitions().stream()
+                        .allMatch(one -> one.backlog() == 0));
         assertThat(read(input + ".dlq")).containsExactly("x");
     }
 

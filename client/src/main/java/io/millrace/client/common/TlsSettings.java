@@ -17,7 +17,10 @@ import org.jspecify.annotations.Nullable;
  * @param context a context to use instead of the files, or null
  */
 public record TlsSettings(
-        @Nullable Path caFile, @Nullable Path certificateFile, @Nullable Path keyFile, @Nullable SSLContext context) {
+        @Nullable Path caFile,
+        @Nullable Path certificateFile,
+        @Nullable Path keyFile,
+        @Nullable SSLContext context) {
     /**
      * Creates validated settings. It does not read the files.
      *

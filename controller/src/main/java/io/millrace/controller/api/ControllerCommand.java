@@ -51,9 +51,10 @@ public sealed interface ControllerCommand extends JacksonSerializable {
     @SerialName("controller.on-behalf-of")
     record OnBehalfOf(
             Grant grant,
+
             @JsonTypeInfo(use = JsonTypeInfo.Id.CUSTOM, include = JsonTypeInfo.As.WRAPPER_OBJECT)
-                    @JsonTypeIdResolver(SerialNameResolver.class)
-                    Request request)
+            @JsonTypeIdResolver(SerialNameResolver.class)
+            Request request)
             implements Request {
         @Override
         public long timeoutMillis() {

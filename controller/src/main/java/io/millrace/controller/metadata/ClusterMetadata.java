@@ -468,9 +468,10 @@ public record ClusterMetadata(
     /** Completes reassignments. Reports for superseded reassignments or deleted topics are ignored. */
     private Applied complete(MetadataCommand.CompleteReassignments command) {
         NavigableMap<String, Set<Integer>> byTopic = new TreeMap<>();
-        command.partitions().stream().filter(this::isPending).forEach(done -> byTopic.computeIfAbsent(
-                        done.topic(), name -> new LinkedHashSet<>())
-                .add(done.partition()));
+        command.partitions().stream()
+                .filter(this::isPending)
+                .forEach(done -> byTopic.computeIfAbsent(done.topic(), name -> new LinkedHashSet<>())
+                        .add(done.partition()));
         List<TopicMetadata> changed = new ArrayList<>();
         byTopic.forEach(
                 (name, partitions) -> changed.add(topic(name).orElseThrow().withReassignmentsCompleted(partitions)));

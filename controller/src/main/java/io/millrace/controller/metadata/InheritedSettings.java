@@ -75,11 +75,12 @@ public record InheritedSettings(NavigableMap<String, String> values) {
         } else if (changed.equals(of(metadata.brokerSettings()))) {
             return Optional.empty();
         }
-        return problemOf(changed.values).or(() -> metadata.topics().values().stream()
-                .flatMap(topic -> problemOf(changed.applyTo(topic.name(), topic.settings()))
-                        .map(problem -> "the default conflicts with topic " + topic.name() + ": " + problem)
-                        .stream())
-                .findFirst());
+        return problemOf(changed.values)
+                .or(() -> metadata.topics().values().stream()
+                        .flatMap(topic -> problemOf(changed.applyTo(topic.name(), topic.settings()))
+                                .map(problem -> "the default conflicts with topic " + topic.name() + ": " + problem)
+                                .stream())
+                        .findFirst());
     }
 
     private static Optional<String> problemOf(Map<String, String> settings) {

@@ -117,8 +117,9 @@ final class SecurityRules {
         } else if (change instanceof SecurityChange.AlterUser alter) {
             users.computeIfPresent(alter.name(), (name, user) -> alter.applyTo(user));
         } else if (change instanceof SecurityChange.AlterCredentials alter) {
-            users.compute(alter.name(), (name, user) -> alter.applyTo(Optional.ofNullable(user))
-                    .orElse(null));
+            users.compute(
+                    alter.name(),
+                    (name, user) -> alter.applyTo(Optional.ofNullable(user)).orElse(null));
         } else if (change instanceof SecurityChange.DeleteUser delete) {
             users.remove(delete.name());
         } else if (change instanceof SecurityChange.CreateAcls create) {

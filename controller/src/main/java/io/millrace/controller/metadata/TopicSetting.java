@@ -171,8 +171,10 @@ public final class TopicSetting {
     public static final Setting<String> DEDUPLICATION_HEADER = defineSince(
             FeatureRange.QUEUE_OPERATIONS_LEVEL,
             "deduplication.header",
-            TextType.of(SettingType.Kind.STRING, "the name of a header", text -> Optional.of(text)
-                    .filter(name -> !name.isEmpty())),
+            TextType.of(
+                    SettingType.Kind.STRING,
+                    "the name of a header",
+                    text -> Optional.of(text).filter(name -> !name.isEmpty())),
             "The header whose value identifies a record for deduplication, instead of the key and the value.");
 
     public static final Setting<String> KEY_SCHEMA_VALIDATION = define(

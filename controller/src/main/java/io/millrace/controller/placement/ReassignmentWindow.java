@@ -60,10 +60,11 @@ public final class ReassignmentWindow {
     public List<PlannedReassignment> startable(
             List<PlannedReassignment> moves, ClusterMetadata metadata, Set<Integer> alive) {
         for (TopicMetadata topic : metadata.topics().values()) {
-            topic.reassignments().forEach((partition, reassignment) -> reassignment
-                    .target()
-                    .filter(target -> ClusterReassignmentPlanner.hasMajority(topic.replicas(partition), alive))
-                    .ifPresent(target -> admit(topic, partition, target, alive)));
+            topic.reassignments()
+                    .forEach((partition, reassignment) -> reassignment
+                            .target()
+                            .filter(target -> ClusterReassignmentPlanner.hasMajority(topic.replicas(partition), alive))
+                            .ifPresent(target -> admit(topic, partition, target, alive)));
         }
         List<PlannedReassignment> selected = new ArrayList<>();
         for (PlannedReassignment move : moves) {

@@ -414,9 +414,12 @@ public final class ReplicaBalancer {
 
     /** Returns the partitions whose rack spread allows a move between these brokers. */
     private List<Partition> candidates(BrokerUsage from, BrokerUsage to, boolean forTopic) {
-        Map<Long, List<Partition>> byTopic = from.movableToRack.computeIfAbsent(to.rack, rack -> from.movable.stream()
-                .filter(it -> replicasInRackOf(to, from, it) <= replicasInRackOf(from, from, it))
-                .collect(Collectors.groupingBy(it -> it.topic().id(), LinkedHashMap::new, Collectors.toList())));
+        Map<Long, List<Partition>> byTopic = from.movableToRack.computeIfAbsent(
+                to.rack,
+                rack -> from.movable.stream()
+                        .filter(it -> replicasInRackOf(to, from, it) <= replicasInRackOf(from, from, it))
+                        .collect(
+                                Collectors.groupingBy(it -> it.topic().id(), LinkedHashMap::new, Collectors.toList())));
         List<Partition> candidates = new ArrayList<>();
         byTopic.forEach((topic, partitions) -> {
             if (!forTopic || topics.spreadsByCount(topic, from.id, to.id)) {

@@ -23,23 +23,22 @@ public sealed interface ProposalOutcome extends JacksonSerializable {
     record Applied(
             long requestId,
             long index,
+
             @JsonTypeInfo(use = JsonTypeInfo.Id.NAME)
-                    @JsonSubTypes({
-                        @JsonSubTypes.Type(value = MetadataResult.Claimed.class, name = "claimed"),
-                        @JsonSubTypes.Type(value = MetadataResult.BrokerRegistered.class, name = "broker-registered"),
-                        @JsonSubTypes.Type(value = MetadataResult.TopicCreated.class, name = "topic-created"),
-                        @JsonSubTypes.Type(value = MetadataResult.TopicAltered.class, name = "topic-altered"),
-                        @JsonSubTypes.Type(value = MetadataResult.TopicDeleted.class, name = "topic-deleted"),
-                        @JsonSubTypes.Type(
-                                value = MetadataResult.ProducerIdsAllocated.class,
-                                name = "producer-ids-allocated"),
-                        @JsonSubTypes.Type(value = MetadataResult.Changed.class, name = "changed"),
-                        @JsonSubTypes.Type(value = MetadataResult.StaleController.class, name = "stale-controller"),
-                        @JsonSubTypes.Type(value = MetadataResult.WrongCluster.class, name = "wrong-cluster"),
-                        @JsonSubTypes.Type(value = MetadataResult.BrokerIdTaken.class, name = "broker-id-taken"),
-                        @JsonSubTypes.Type(value = MetadataResult.Rejected.class, name = "rejected"),
-                    })
-                    MetadataResult result)
+            @JsonSubTypes({
+                @JsonSubTypes.Type(value = MetadataResult.Claimed.class, name = "claimed"),
+                @JsonSubTypes.Type(value = MetadataResult.BrokerRegistered.class, name = "broker-registered"),
+                @JsonSubTypes.Type(value = MetadataResult.TopicCreated.class, name = "topic-created"),
+                @JsonSubTypes.Type(value = MetadataResult.TopicAltered.class, name = "topic-altered"),
+                @JsonSubTypes.Type(value = MetadataResult.TopicDeleted.class, name = "topic-deleted"),
+                @JsonSubTypes.Type(value = MetadataResult.ProducerIdsAllocated.class, name = "producer-ids-allocated"),
+                @JsonSubTypes.Type(value = MetadataResult.Changed.class, name = "changed"),
+                @JsonSubTypes.Type(value = MetadataResult.StaleController.class, name = "stale-controller"),
+                @JsonSubTypes.Type(value = MetadataResult.WrongCluster.class, name = "wrong-cluster"),
+                @JsonSubTypes.Type(value = MetadataResult.BrokerIdTaken.class, name = "broker-id-taken"),
+                @JsonSubTypes.Type(value = MetadataResult.Rejected.class, name = "rejected"),
+            })
+            MetadataResult result)
             implements ProposalOutcome {}
 
     /** The command was not appended, because no metadata leader is known. */

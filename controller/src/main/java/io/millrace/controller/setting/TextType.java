@@ -34,10 +34,13 @@ public record TextType<T>(
     public static final TextType<Boolean> BOOLEAN =
             oneOf("true", "false").map(Kind.BOOLEAN, Boolean::valueOf).rewriting(text -> text.toLowerCase(Locale.ROOT));
 
-    public static final TextType<Double> RATIO = of(Kind.DOUBLE, "a number from 0 to 1", text -> Optional.of(text)
-            .filter(DECIMAL.asMatchPredicate())
-            .map(Double::valueOf)
-            .filter(ratio -> ratio <= 1));
+    public static final TextType<Double> RATIO = of(
+            Kind.DOUBLE,
+            "a number from 0 to 1",
+            text -> Optional.of(text)
+                    .filter(DECIMAL.asMatchPredicate())
+                    .map(Double::valueOf)
+                    .filter(ratio -> ratio <= 1));
 
     /** A number that is not negative, or no limit, which Kafka writes as -1 or as the largest long. */
     public static final TextType<Long> LIMIT = new TextType<>(

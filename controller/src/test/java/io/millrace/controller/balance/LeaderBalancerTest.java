@@ -61,8 +61,9 @@ class LeaderBalancerTest {
                 LeaderBalancer.plan(cluster.balancerInput(id -> 0), SETTLED, SETTINGS.forManualRebalance());
         manual.moves().forEach(cluster::applyTransfer);
         assertThat(cluster.leaderCounts()).isEqualTo(Map.of(1, 8, 2, 8, 3, 8));
-        assertThat(cluster.leaders).allSatisfy((id, leader) -> assertThat(leader)
-                .isEqualTo(cluster.topic().preferredLeader(id.partition())));
+        assertThat(cluster.leaders)
+                .allSatisfy((id, leader) ->
+                        assertThat(leader).isEqualTo(cluster.topic().preferredLeader(id.partition())));
     }
 
     @Example

@@ -68,9 +68,10 @@ class TopicSpreadTest {
                 all.forEach(this::create);
             }
         }
-        assertThat(metadata.topics().values()).allSatisfy(topic -> assertThat(topic.partitions())
-                .extracting(replicas -> replicas.get(0))
-                .containsExactlyInAnyOrder(1, 2, 3));
+        assertThat(metadata.topics().values())
+                .allSatisfy(topic -> assertThat(topic.partitions())
+                        .extracting(replicas -> replicas.get(0))
+                        .containsExactlyInAnyOrder(1, 2, 3));
     }
 
     @Test

@@ -15,10 +15,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class TieringRulesTest {
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             true  | ''     | TIERED local.retention.ms=100 local.retention.bytes=-1 |
             true  | ''     | TIERED local.retention.ms=101 retention.ms=-1    |
             true  | ''     | TIERED local.retention.ms=101                    | exceeds retention.ms of 100

@@ -385,13 +385,14 @@ class ClusterReassignmentPlannerTest {
     private static Map<Integer, Integer> inProgressCounts(ClusterMetadata metadata) {
         Map<Integer, Integer> count = new java.util.TreeMap<>();
         for (TopicMetadata topic : metadata.topics().values()) {
-            topic.reassignments().forEach((partition, known) -> known.target().ifPresent(target -> {
-                Set<Integer> brokers = new TreeSet<>(target);
-                brokers.addAll(topic.replicas(partition));
-                brokers.removeIf(broker ->
-                        target.contains(broker) && topic.replicas(partition).contains(broker));
-                brokers.forEach(broker -> count.merge(broker, 1, Integer::sum));
-            }));
+            topic.reassignments()
+                    .forEach((partition, known) -> known.target().ifPresent(target -> {
+                        Set<Integer> brokers = new TreeSet<>(target);
+                        brokers.addAll(topic.replicas(partition));
+                        brokers.removeIf(broker -> target.contains(broker)
+                                && topic.replicas(partition).contains(broker));
+                        brokers.forEach(broker -> count.merge(broker, 1, Integer::sum));
+                    }));
         }
         return count;
     }

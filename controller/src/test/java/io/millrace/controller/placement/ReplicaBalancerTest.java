@@ -111,8 +111,9 @@ class ReplicaBalancerTest {
 
         ReplicaBalancer.Plan plan = plan(metadata);
 
-        assertThat(plan.moves()).hasSize(4).allMatch(move -> Set.copyOf(move.to())
-                .equals(Set.copyOf(move.from())));
+        assertThat(plan.moves())
+                .hasSize(4)
+                .allMatch(move -> Set.copyOf(move.to()).equals(Set.copyOf(move.from())));
         assertThat(plan.moves().get(0))
                 .hasToString(
                         "t-0 from 1,2,3 to 2,1,3: broker 1 is the preferred leader of 6 partitions, broker 2 of 0; "

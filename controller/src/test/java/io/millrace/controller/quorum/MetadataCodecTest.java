@@ -273,8 +273,9 @@ class MetadataCodecTest {
 
     @Test
     void commandsRoundTrip() {
-        assertThat(COMMANDS).allSatisfy(command -> assertThat(MetadataCodec.decode(MetadataCodec.encode(command)))
-                .isEqualTo(command));
+        assertThat(COMMANDS)
+                .allSatisfy(command -> assertThat(MetadataCodec.decode(MetadataCodec.encode(command)))
+                        .isEqualTo(command));
     }
 
     @ParameterizedTest

@@ -242,8 +242,10 @@ class MetadataReplicaTest {
         awaitApplied(1);
         logger.detachAppender(lines);
 
-        assertThat(lines.list).first().satisfies(line -> assertThat(line.getKeyValuePairs())
-                .containsExactly(new KeyValuePair("partition", "__metadata-0"), new KeyValuePair("term", 3L)));
+        assertThat(lines.list)
+                .first()
+                .satisfies(line -> assertThat(line.getKeyValuePairs())
+                        .containsExactly(new KeyValuePair("partition", "__metadata-0"), new KeyValuePair("term", 3L)));
     }
 
     @Test

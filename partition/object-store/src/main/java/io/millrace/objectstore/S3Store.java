@@ -215,18 +215,16 @@ final class S3Store implements ObjectStore {
         String code = Optional.ofNullable(e.awsErrorDetails().errorCode())
                 .filter(text -> text.matches("[\\w.]{1,64}"))
                 .orElse("error");
-        String advice =
-                switch (code) {
-                    case "NoSuchBucket" -> "create the bucket, or correct its name";
-                    case "AccessDenied" ->
-                        "allow this action in the policies of the credentials, the bucket and the KMS key";
-                    case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken" ->
-                        "check the credentials";
-                    case "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException" ->
-                        "set ?region= in the URL to the bucket's region";
-                    case "RequestTimeTooSkewed" -> "correct this machine's clock";
-                    default -> "check the store and the options in its URL";
-                };
+        String advice = switch (code) {
+            case "NoSuchBucket" -> "create the bucket, or correct its name";
+            case "AccessDenied" -> "allow this action in the policies of the credentials, the bucket and the KMS key";
+            case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken" ->
+                "check the credentials";
+            case "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException" ->
+                "set ?region= in the URL to the bucket's region";
+            case "RequestTimeTooSkewed" -> "correct this machine's clock";
+            default -> "check the store and the options in its URL";
+        };
         return "HTTP " + e.statusCode() + " " + code + "; " + advice;
     }
 

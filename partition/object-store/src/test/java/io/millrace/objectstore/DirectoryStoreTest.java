@@ -62,8 +62,10 @@ class DirectoryStoreTest extends ObjectStoreContract {
     @Test
     @DisabledOnOs(value = OS.WINDOWS, disabledReason = "a directory that is being deleted cannot be opened")
     void removalOfEmptyDirectoriesDoesNotDisturbOtherRequests() throws IOException {
-        IntStream.range(0, 400).parallel().forEach(i -> assertThatCode(() -> ObjectStores.check(store, "a/b/c/"))
-                .doesNotThrowAnyException());
+        IntStream.range(0, 400)
+                .parallel()
+                .forEach(i -> assertThatCode(() -> ObjectStores.check(store, "a/b/c/"))
+                        .doesNotThrowAnyException());
 
         assertThat(store.directories("")).isEmpty();
     }

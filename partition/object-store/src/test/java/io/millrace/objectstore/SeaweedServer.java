@@ -38,13 +38,10 @@ public final class SeaweedServer implements AutoCloseable {
     /** Starts a server with its data and its log in a directory, and waits until the bucket is usable. */
     public static SeaweedServer start(Path directory) throws IOException {
         Files.createDirectories(directory);
-        Files.writeString(
-                directory.resolve("s3.json"),
-                """
+        Files.writeString(directory.resolve("s3.json"), """
                 {"identities": [{"name": "test", "actions": ["Admin", "Read", "Write", "List"],
                                  "credentials": [{"accessKey": "%s", "secretKey": "%s"}]}]}
-                """
-                        .formatted(ACCESS_KEY, SECRET_KEY));
+                """.formatted(ACCESS_KEY, SECRET_KEY));
         String fixed = "weed -logtostderr server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false"
                 + " -master.volumeSizeLimitMB=1024 -volume.max=64 -volume.minFreeSpace=0 -filer.localSocket=filer.sock"
                 + " -s3 -s3.config=s3.json -s3.port.iceberg=0 -s3.localSocket=s3.sock";

@@ -80,7 +80,8 @@ public final class ProducerTable {
     }
 
     /** The state of a producer before the entry at {@code index} changed it; null if it was unknown. */
-    private record Undo(long index, long producerId, @Nullable TrackedProducer before) {}
+    private record Undo(
+            long index, long producerId, @Nullable TrackedProducer before) {}
 
     /** Records that all batches before this ordinal were in the log at this time. */
     record Mark(long millis, long ordinal) {}

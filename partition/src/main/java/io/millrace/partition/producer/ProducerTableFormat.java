@@ -43,8 +43,9 @@ final class ProducerTableFormat {
         List<Map.Entry<Long, ProducerStateEntry>> producers = content.producers();
         boolean hasMarks = !content.marks().isEmpty();
         boolean isBasic = !hasMarks
-                && producers.stream().allMatch(producer -> producer.getValue().batches().stream()
-                        .allMatch(batch -> batch.duplicateCount() == 0));
+                && producers.stream()
+                        .allMatch(producer ->
+                                producer.getValue().batches().stream().allMatch(batch -> batch.duplicateCount() == 0));
         int size = HEADER_BYTES + (hasMarks ? 4 + MARK_BYTES * content.marks().size() : 0);
         for (var producer : producers) {
             int batches = producer.getValue().batches().size();

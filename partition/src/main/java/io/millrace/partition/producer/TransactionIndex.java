@@ -39,7 +39,10 @@ public final class TransactionIndex {
 
     /** An uncommitted entry's effect. Exactly one of the three values is present. */
     private record Pending(
-            long index, @Nullable TransactionUpdate update, @Nullable LogTime time, @Nullable Eviction eviction) {}
+            long index,
+            @Nullable TransactionUpdate update,
+            @Nullable LogTime time,
+            @Nullable Eviction eviction) {}
 
     /** An open transaction with the timestamp of its last batch. Snapshots omit the timestamp, so it can be -1. */
     private record Open(OpenTransaction transaction, long timestampMillis) {}

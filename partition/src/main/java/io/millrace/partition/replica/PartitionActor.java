@@ -158,8 +158,11 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         AtomicLong logStartOffset = new AtomicLong();
         AtomicReference<@Nullable ManifestPointer> manifest = new AtomicReference<>();
         this.raft = spawnRaftMember(
-                actor, spec, context, supervisor, () -> new PartitionStateMachine(spec.dedup(), logStartOffset.get())
-                        .withManifest(manifest.get()));
+                actor,
+                spec,
+                context,
+                supervisor,
+                () -> new PartitionStateMachine(spec.dedup(), logStartOffset.get()).withManifest(manifest.get()));
 
         long snapshotIntervalBytes = Math.max(1, context.log().segmentBytes() / PRODUCER_SNAPSHOTS_PER_SEGMENT);
         ActorRef<ReplicaMessage> self = actor.getSelf();
@@ -297,8 +300,9 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(WriteHandler.OutOfOrderTimeout.class, handle(timeout -> writes.onOutOfOrderTimeout()))
                 .onMessageEquals(WriteHandler.LingerTimeout.INSTANCE, this::onLingerExpired)
                 .onMessage(PartitionControl.ApplyRetention.class, withLatestSpec(retention::applyRetention))
-                .onMessage(RetentionEnforcer.Completed.class, withLatestSpec(done -> done.handler()
-                        .run()))
+                .onMessage(
+                        RetentionEnforcer.Completed.class,
+                        withLatestSpec(done -> done.handler().run()))
                 .onMessage(ReplicaCompaction.EntryRead.class, handle(compaction::onEntryRead))
                 .onMessage(CompactionCheck.class, withLatestSpec(compaction::onCheck))
                 .onMessage(FrequentCheck.class, withLatestSpec(this::onFrequentCheck))

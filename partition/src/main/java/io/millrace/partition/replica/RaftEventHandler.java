@@ -29,8 +29,11 @@ final class RaftEventHandler {
     private static final long POSTPONEMENT_MILLIS = 3_000;
 
     /** The result of reading from the log which offset follows the entry at {@code index}. */
-    record OffsetLookedUp(int logGeneration, long index, long nextOffset, @Nullable Throwable failure)
-            implements ReplicaMessage {}
+    record OffsetLookedUp(
+            int logGeneration,
+            long index,
+            long nextOffset,
+            @Nullable Throwable failure) implements ReplicaMessage {}
 
     /** The parts of the replica that follow the log and the role. */
     record Listeners(

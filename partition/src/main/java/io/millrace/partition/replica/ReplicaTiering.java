@@ -151,8 +151,9 @@ final class ReplicaTiering {
                     .compacted()
                     .filter(file -> file.endOffset() <= manifest.endOffset()
                             && (needsSpace
-                                    || file.spans().stream().allMatch(span -> policy.localRetention()
-                                            .allowsDeleting(span.maxTimestamp(), bytesLeft, nowMillis))))
+                                    || file.spans().stream()
+                                            .allMatch(span -> policy.localRetention()
+                                                    .allowsDeleting(span.maxTimestamp(), bytesLeft, nowMillis))))
                     .ifPresent(file -> evictCompactedLog(file.endOffset()));
         }
     }

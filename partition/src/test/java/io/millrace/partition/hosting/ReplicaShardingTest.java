@@ -14,13 +14,12 @@ import org.junit.jupiter.api.Test;
 
 @Tag("slow")
 class ReplicaShardingTest {
-    private final ActorTestKit kit = ActorTestKit.create(ConfigFactory.parseString(
-                    """
+    private final ActorTestKit kit =
+            ActorTestKit.create(ConfigFactory.parseString("""
             akka.actor.provider = cluster
             akka.cluster.roles = [broker-1]
             akka.remote.artery.canonical { hostname = 127.0.0.1, port = 0 }
-            """)
-            .withFallback(ConfigFactory.load()));
+            """).withFallback(ConfigFactory.load()));
 
     @AfterEach
     void stop() {

@@ -42,8 +42,10 @@ class ContentDeduplicationSimulationTest {
      * @param batch the batch header of the records, as it appears in the log
      */
     private record Part(
-            @Nullable Digest digest, List<ContentHash> records, boolean deduplicated, @Nullable ProducerBatch batch)
-            implements ReplicatedWriteSimulation.Content {
+            @Nullable Digest digest,
+            List<ContentHash> records,
+            boolean deduplicated,
+            @Nullable ProducerBatch batch) implements ReplicatedWriteSimulation.Content {
         @Override
         public int recordCount() {
             return records.size();

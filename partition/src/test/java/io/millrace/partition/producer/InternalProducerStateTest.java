@@ -34,8 +34,9 @@ class InternalProducerStateTest {
         propose(5, 3);
 
         assertThat(propose(epoch, records))
-                .isInstanceOfSatisfying(WriteVerdict.AlreadyWritten.class, it -> assertThat(it.awaitedOffset())
-                        .isEqualTo(Long.MAX_VALUE));
+                .isInstanceOfSatisfying(
+                        WriteVerdict.AlreadyWritten.class,
+                        it -> assertThat(it.awaitedOffset()).isEqualTo(Long.MAX_VALUE));
         state.abandonProposed();
         assertThat(propose(epoch, records)).isInstanceOf(WriteVerdict.Append.class);
     }

@@ -115,13 +115,17 @@ class FlushPolicyTest {
     }
 
     private static void assertWritten(PartitionReply reply) {
-        assertThat(reply).isInstanceOfSatisfying(Produced.class, written -> assertThat(written.repeated())
-                .isFalse());
+        assertThat(reply)
+                .isInstanceOfSatisfying(
+                        Produced.class,
+                        written -> assertThat(written.repeated()).isFalse());
     }
 
     private static void assertDuplicate(PartitionReply reply) {
-        assertThat(reply).isInstanceOfSatisfying(Produced.class, written -> assertThat(written.repeated())
-                .isTrue());
+        assertThat(reply)
+                .isInstanceOfSatisfying(
+                        Produced.class,
+                        written -> assertThat(written.repeated()).isTrue());
     }
 
     @Test

@@ -106,8 +106,9 @@ class IdempotentProduceTest {
                         new PartitionCommand.Produce(i, RaftFixtures.batchOf(7, 0, 0, "a", "b"), 2, probe.getRef()));
             }
             List<PartitionReply> responses = probe.receiveSeveralMessages(100, RaftFixtures.TIMEOUT);
-            assertThat(responses).allSatisfy(response -> assertThat(((Produced) response).baseOffset())
-                    .isEqualTo(1));
+            assertThat(responses)
+                    .allSatisfy(response ->
+                            assertThat(((Produced) response).baseOffset()).isEqualTo(1));
             assertThat(responses)
                     .filteredOn(response -> !((Produced) response).repeated())
                     .hasSize(1);
@@ -120,8 +121,9 @@ class IdempotentProduceTest {
         try (ReplicaGroup group = group(1)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             assertThat(group.produceAs(leader, 7, 0, 3, "x"))
-                    .isInstanceOfSatisfying(SequenceRejected.class, rejected -> assertThat(rejected.verdict())
-                            .isEqualTo(UnknownProducer.UNKNOWN_PRODUCER));
+                    .isInstanceOfSatisfying(
+                            SequenceRejected.class,
+                            rejected -> assertThat(rejected.verdict()).isEqualTo(UnknownProducer.UNKNOWN_PRODUCER));
             assertWritten(group.produceAs(leader, 7, 1, 0, "a", "b"), 0);
             assertThat(((SequenceRejected) group.produceAs(leader, 7, 1, 3, "d")).verdict())
                     .isEqualTo(new SequenceVerdict.OutOfOrder(2));

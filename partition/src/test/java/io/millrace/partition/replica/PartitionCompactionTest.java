@@ -192,8 +192,9 @@ class PartitionCompactionTest {
             group.start(1);
             LeaderObserved restarted = group.awaitLeader(leader.term());
             assertThat(group.produceAs(restarted.leaderRef().orElseThrow(), 7, 0, 0, "keyless"))
-                    .isInstanceOfSatisfying(Produced.class, retry -> assertThat(retry.baseOffset())
-                            .isEqualTo(1));
+                    .isInstanceOfSatisfying(
+                            Produced.class,
+                            retry -> assertThat(retry.baseOffset()).isEqualTo(1));
             assertThat(read(group, 1, 0)).containsExactly("0:a=1");
         }
     }

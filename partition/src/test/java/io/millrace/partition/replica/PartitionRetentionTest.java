@@ -106,8 +106,9 @@ class PartitionRetentionTest {
                 }
             });
             assertThat(group.fetch(leader.leaderRef().orElseThrow(), RECORDS - 1, 1 << 20, 0))
-                    .isInstanceOfSatisfying(OffsetOutOfRange.class, outOfRange -> assertThat(outOfRange.earliest())
-                            .isEqualTo(RECORDS));
+                    .isInstanceOfSatisfying(
+                            OffsetOutOfRange.class,
+                            outOfRange -> assertThat(outOfRange.earliest()).isEqualTo(RECORDS));
 
             BROKERS.forEach(group::stop);
             BROKERS.forEach(group::start);

@@ -63,16 +63,18 @@ final class ManifestRebuilder {
         List<Listed> objects = new ArrayList<>();
         List<String> pages = new ArrayList<>();
         AtomicBoolean isDeposed = new AtomicBoolean();
-        store.forEachKey(directory, key -> ObjectKeys.parse(directory, key).ifPresent(name -> {
-            if (name.generation().compareTo(own) > 0) {
-                isDeposed.set(true);
-            } else if (key.startsWith(directory + ObjectKeys.PAGES)) {
-                pages.add(key);
-            } else if (name.baseOffset().isPresent()
-                    && (pointer == null || name.generation().compareTo(pointer.generation()) <= 0)) {
-                objects.add(new Listed(key, name));
-            }
-        }));
+        store.forEachKey(
+                directory,
+                key -> ObjectKeys.parse(directory, key).ifPresent(name -> {
+                    if (name.generation().compareTo(own) > 0) {
+                        isDeposed.set(true);
+                    } else if (key.startsWith(directory + ObjectKeys.PAGES)) {
+                        pages.add(key);
+                    } else if (name.baseOffset().isPresent()
+                            && (pointer == null || name.generation().compareTo(pointer.generation()) <= 0)) {
+                        objects.add(new Listed(key, name));
+                    }
+                }));
         if (isDeposed.get() || (pointer == null && objects.isEmpty())) {
             return Optional.empty();
         }

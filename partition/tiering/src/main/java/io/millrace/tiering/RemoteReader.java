@@ -81,8 +81,9 @@ public final class RemoteReader {
 
     private Optional<RemoteManifest> findLatestManifest(String directory) throws IOException {
         TreeSet<Generation> latest = new TreeSet<>();
-        store.forEachKey(directory + ObjectKeys.MANIFESTS, key -> ObjectKeys.parse(directory, key)
-                .ifPresent(name -> {
+        store.forEachKey(
+                directory + ObjectKeys.MANIFESTS,
+                key -> ObjectKeys.parse(directory, key).ifPresent(name -> {
                     latest.add(name.generation());
                     latest.headSet(latest.last()).clear();
                 }));

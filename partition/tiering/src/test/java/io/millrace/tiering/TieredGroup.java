@@ -211,8 +211,9 @@ final class TieredGroup implements AutoCloseable {
     void awaitUploaded(int... brokers) {
         long end = actors.status(leader).lastStableOffset();
         await(() -> {
-            Arrays.stream(brokers).forEach(broker -> assertThat(remote(broker).uploadedEndOffset())
-                    .isEqualTo(end));
+            Arrays.stream(brokers)
+                    .forEach(broker ->
+                            assertThat(remote(broker).uploadedEndOffset()).isEqualTo(end));
             assertThat(keys(ObjectKeys.MANIFESTS)).hasSize(1);
         });
     }
@@ -220,9 +221,10 @@ final class TieredGroup implements AutoCloseable {
     /** Also waits until they keep at most a segment of those records. */
     void awaitTiered(int... brokers) {
         awaitUploaded(brokers);
-        await(() -> Arrays.stream(brokers).mapToObj(this::remote).forEach(status -> assertThat(
-                        status.uploadedEndOffset() - status.localStartOffset())
-                .isLessThanOrEqualTo(segmentBytes / VALUE_BYTES)));
+        await(() -> Arrays.stream(brokers)
+                .mapToObj(this::remote)
+                .forEach(status -> assertThat(status.uploadedEndOffset() - status.localStartOffset())
+                        .isLessThanOrEqualTo(segmentBytes / VALUE_BYTES)));
     }
 
     void check() {

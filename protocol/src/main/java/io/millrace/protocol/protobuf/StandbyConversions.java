@@ -69,11 +69,12 @@ public final class StandbyConversions {
                 .setStateAgeMillis(report.stateAgeMillis())
                 .addAllProblems(report.problems())
                 .setAtomic(report.atomic());
-        report.partitions().forEach(it -> progress.addPartitionsBuilder()
-                .setTopic(it.partition().topic())
-                .setPartition(it.partition().partition())
-                .setCopiedEnd(it.copiedEnd())
-                .setSourceEnd(it.sourceEnd()));
+        report.partitions()
+                .forEach(it -> progress.addPartitionsBuilder()
+                        .setTopic(it.partition().topic())
+                        .setPartition(it.partition().partition())
+                        .setCopiedEnd(it.copiedEnd())
+                        .setSourceEnd(it.sourceEnd()));
         return progress.build();
     }
 

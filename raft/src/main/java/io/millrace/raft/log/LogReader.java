@@ -162,8 +162,9 @@ final class LogReader {
             int number = segmentOfOffset(view, offset);
             Segment segment = view.segments().get(number);
             long last = view.lastIndexOf(number);
-            return readSegment(segment, (file, sparse) -> seek(segment, file, sparse, offset, last)
-                    .index());
+            return readSegment(
+                    segment,
+                    (file, sparse) -> seek(segment, file, sparse, offset, last).index());
         });
     }
 

@@ -32,11 +32,15 @@ final class LogSender {
     /** The continuation of an operation started by this class. */
     sealed interface Event extends RaftCommand.Internal {}
 
-    private record EntriesRead(Output.Replicate request, List<Entry> entries, @Nullable Throwable failure)
-            implements Event {}
+    private record EntriesRead(
+            Output.Replicate request,
+            List<Entry> entries,
+            @Nullable Throwable failure) implements Event {}
 
-    private record SnapshotRead(Output.SendSnapshot request, @Nullable SnapshotChunk chunk, @Nullable Throwable failure)
-            implements Event {}
+    private record SnapshotRead(
+            Output.SendSnapshot request,
+            @Nullable SnapshotChunk chunk,
+            @Nullable Throwable failure) implements Event {}
 
     /** A throttled send that may now be ready. */
     private record SendEntries(Output.Replicate request) implements Event {}

@@ -49,8 +49,10 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
 
     /** @param last the latest configuration in the log; null on failure */
     private record ConfigurationRead(
-            HardState replacement, LogWriter.Opened opened, @Nullable Configuration last, @Nullable Throwable failure)
-            implements RaftCommand.Internal {}
+            HardState replacement,
+            LogWriter.Opened opened,
+            @Nullable Configuration last,
+            @Nullable Throwable failure) implements RaftCommand.Internal {}
 
     /** What a command has left for Akka Persistence to do. */
     private record Handled(Effect<PersistedHardState, PersistedHardState> effect) implements RaftCommand.Internal {}
@@ -217,8 +219,9 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
 
     private Effect<PersistedHardState, PersistedHardState> toEffect(RaftMember.Result result) {
         if (result instanceof RaftMember.Persist persist) {
-            return Effect().persist(persist.state()).thenRun(persisted -> persist.thenRun()
-                    .run());
+            return Effect()
+                    .persist(persist.state())
+                    .thenRun(persisted -> persist.thenRun().run());
         }
         if (member != null && member.isPassivated()) {
             return Effect().stop();

@@ -44,8 +44,8 @@ final class RaftMember {
 
     record FromConnection(InboundFrame frame) implements RaftCommand.Internal {}
 
-    private record SnapshotBuilt(@Nullable Snapshot snapshot, @Nullable Throwable failure)
-            implements RaftCommand.Internal {}
+    private record SnapshotBuilt(
+            @Nullable Snapshot snapshot, @Nullable Throwable failure) implements RaftCommand.Internal {}
 
     private enum Deadline implements RaftCommand.Internal {
         REACHED

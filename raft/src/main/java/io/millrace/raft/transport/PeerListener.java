@@ -95,8 +95,9 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
                 limits.receiveTimeout(),
                 () -> connection.peer() == null ? InboundConnection.HANDSHAKE_BYTES_MAX : limits.frameBytesMax());
         settings.tls().ifPresent(any -> decoder.creditEarlierFrames());
-        settings.tls().ifPresent(tls -> channel.pipeline()
-                .addLast(new PeerTlsHandler(tls, tls.newServerEngine(), channel, tlsHandshakes)));
+        settings.tls()
+                .ifPresent(tls -> channel.pipeline()
+                        .addLast(new PeerTlsHandler(tls, tls.newServerEngine(), channel, tlsHandshakes)));
         channel.pipeline().addLast(connection.newActivityHandler(), decoder, connection);
     }
 

@@ -38,8 +38,9 @@ class ClosedLogTest {
 
     private void assertForeign(SimulatedStorage directory, LogIdentity expected, LogBound bound, String message) {
         assertThatThrownBy(() -> new ClosedLog(directory).checkIdentity(expected, bound))
-                .isInstanceOfSatisfying(LogCorruptedException.class, e -> assertThat(e.isForeign())
-                        .isTrue())
+                .isInstanceOfSatisfying(
+                        LogCorruptedException.class,
+                        e -> assertThat(e.isForeign()).isTrue())
                 .hasMessageContaining(message);
     }
 

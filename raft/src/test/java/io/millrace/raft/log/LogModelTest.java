@@ -73,8 +73,10 @@ class LogModelTest {
                     cache.indexOfOffset(before)
                             .ifPresent(found -> assertThat(found).isEqualTo(entry.index()));
                 }
-                cache.read(entry.index(), last, 500).ifPresent(cached -> assertThat(cached)
-                        .isEqualTo(model.subList((int) entry.index() - 1, (int) entry.index() - 1 + cached.size())));
+                cache.read(entry.index(), last, 500)
+                        .ifPresent(cached -> assertThat(cached)
+                                .isEqualTo(model.subList(
+                                        (int) entry.index() - 1, (int) entry.index() - 1 + cached.size())));
             }
             assertThat(log.nextOffset()).isEqualTo(offset);
             assertThat(log.termStarts()).isEqualTo(starts);

@@ -62,9 +62,11 @@ class DiskLossDuringReassignmentTest {
     @BeforeEach
     void growToThreeVoters() {
         reassign(FIRST, SECOND, THIRD);
-        cluster.runUntil("three voters", () -> cluster.world.replicas().stream()
-                .allMatch(replica -> replica.core().membership().isVoter(THIRD)
-                        && replica.core().isMembershipCommitted()));
+        cluster.runUntil(
+                "three voters",
+                () -> cluster.world.replicas().stream()
+                        .allMatch(replica -> replica.core().membership().isVoter(THIRD)
+                                && replica.core().isMembershipCommitted()));
         cluster.runUntilAcknowledged();
     }
 
@@ -119,8 +121,9 @@ class DiskLossDuringReassignmentTest {
         follower.loseWholeDisk();
 
         assertThatThrownBy(cluster::heal)
-                .isInstanceOfSatisfying(SimulationFailure.class, failure -> assertThat(failure.property())
-                        .isEqualTo(Property.LIVENESS));
+                .isInstanceOfSatisfying(
+                        SimulationFailure.class,
+                        failure -> assertThat(failure.property()).isEqualTo(Property.LIVENESS));
     }
 
     /** Found by seed 3008086 of the Raft simulation, in which the new configuration was not in any log yet. */

@@ -143,8 +143,9 @@ class PeerConnectionsTest {
 
         open.remove(0).close();
 
-        Await.until("all have noticed", () -> open.stream()
-                .noneMatch(peer -> peer.connections.routes().containsKey(1)));
+        Await.until(
+                "all have noticed",
+                () -> open.stream().noneMatch(peer -> peer.connections.routes().containsKey(1)));
     }
 
     @Test
@@ -362,8 +363,9 @@ class PeerConnectionsTest {
         sender.connect(receiver);
         long epoch = sender.routeTo(2).epoch();
         receiver.closeInboundConnections();
-        Await.until("the route has a new epoch", () -> sender.connections.routes().values().stream()
-                .anyMatch(route -> route.epoch() > epoch));
+        Await.until(
+                "the route has a new epoch",
+                () -> sender.connections.routes().values().stream().anyMatch(route -> route.epoch() > epoch));
         assertThat(sender.send(2, new byte[] {3})).isTrue();
         assertThat(receiver.received.take().bytes()).isEqualTo(ByteBuffer.wrap(new byte[] {3}));
     }
@@ -506,9 +508,9 @@ class PeerConnectionsTest {
         }
 
         Await.until("the whole link is closed", () -> link.stream().allMatch(Socket::isClosed));
-        epochs.forEach((peer, epoch) ->
-                Await.until("the route has a new epoch", () -> peer.connections.routes().values().stream()
-                        .anyMatch(route -> route.epoch() > epoch)));
+        epochs.forEach((peer, epoch) -> Await.until(
+                "the route has a new epoch",
+                () -> peer.connections.routes().values().stream().anyMatch(route -> route.epoch() > epoch)));
     }
 
     @Test

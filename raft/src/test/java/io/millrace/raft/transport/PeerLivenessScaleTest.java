@@ -58,8 +58,9 @@ class PeerLivenessScaleTest {
         peers.cut[0][1] = true;
         long millis = runUntil(peers, () -> {
             assertThat(seeOnlyEachOther.getAsBoolean()).isTrue();
-            return rest.stream().limit(2).noneMatch(broker -> broker.routes.values().stream()
-                    .allMatch(PeerRoute::isDirect));
+            return rest.stream()
+                    .limit(2)
+                    .noneMatch(broker -> broker.routes.values().stream().allMatch(PeerRoute::isDirect));
         });
         System.out.println("scale: " + size + " brokers relay around a cut link in " + millis + " ms");
         return result;

@@ -65,9 +65,12 @@ class PeerLivenessSimulationTest {
             boolean closesConnections = peers.random.nextBoolean();
             victim.crash(closesConnections);
             peers.run(DELAY_MILLIS_MAX + (closesConnections ? 0 : TIMEOUT_MILLIS + TICK_MILLIS));
-            peers.run(SETTLE_MILLIS, () -> peers.running().forEach(broker -> assertThat(broker.routes)
-                    .doesNotContainKey(victim.id)
-                    .hasSize(peers.brokers.size() - 2)));
+            peers.run(
+                    SETTLE_MILLIS,
+                    () -> peers.running()
+                            .forEach(broker -> assertThat(broker.routes)
+                                    .doesNotContainKey(victim.id)
+                                    .hasSize(peers.brokers.size() - 2)));
         });
     }
 
@@ -77,8 +80,9 @@ class PeerLivenessSimulationTest {
             peers.cut[0][1] = true;
             peers.brokers.get(0).crash(true);
             peers.run(DELAY_MILLIS_MAX + 1);
-            peers.run(TIMEOUT_MILLIS, () -> assertThat(peers.brokers.get(2).routes)
-                    .doesNotContainKey(0));
+            peers.run(
+                    TIMEOUT_MILLIS,
+                    () -> assertThat(peers.brokers.get(2).routes).doesNotContainKey(0));
         });
     }
 

@@ -114,9 +114,11 @@ final class TestPeer implements FrameReceiver, AutoCloseable {
     }
 
     void awaitRoute(TestPeer to, TestPeer via) {
-        Await.until("the route exists", () -> connections.routes().values().stream()
-                .anyMatch(route ->
-                        route.peer().equals(to.id()) && route.via() == via.id().brokerId()));
+        Await.until(
+                "the route exists",
+                () -> connections.routes().values().stream()
+                        .anyMatch(route -> route.peer().equals(to.id())
+                                && route.via() == via.id().brokerId()));
     }
 
     PeerRoute routeTo(int brokerId) {

@@ -40,10 +40,11 @@ class OrderServiceTest {
 
         web.post().uri("/orders").bodyValue(order).exchange().expectStatus().isAccepted();
 
-        await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> web.get()
-                .uri("/orders/o-1")
-                .exchange()
-                .expectBody(Orders.Order.class)
-                .isEqualTo(order));
+        await().atMost(Duration.ofMinutes(1))
+                .untilAsserted(() -> web.get()
+                        .uri("/orders/o-1")
+                        .exchange()
+                        .expectBody(Orders.Order.class)
+                        .isEqualTo(order));
     }
 }

@@ -27,10 +27,8 @@ public final class SchemaSample {
     }
 
     private static SchemaSource payment(String amountType) {
-        String text =
-                """
-                {"type": "record", "name": "Payment", "fields": [{"name": "amount", "type": "%s"}]}"""
-                        .formatted(amountType);
+        String text = """
+                {"type": "record", "name": "Payment", "fields": [{"name": "amount", "type": "%s"}]}""".formatted(amountType);
         return new SchemaSource(SchemaSource.Type.AVRO, text, List.of());
     }
 }

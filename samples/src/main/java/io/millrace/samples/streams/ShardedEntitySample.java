@@ -33,8 +33,7 @@ import java.util.concurrent.ConcurrentHashMap;
 public final class ShardedEntitySample {
     private static final String TOPIC = "sample-entities";
     private static final EntityTypeKey<Deposit> ACCOUNT = EntityTypeKey.create(Deposit.class, "account");
-    private static final String CONFIG =
-            """
+    private static final String CONFIG = """
             akka.actor.provider = cluster
             akka.remote.artery.canonical { hostname = "127.0.0.1", port = 0 }
             """;
@@ -70,16 +69,20 @@ public final class ShardedEntitySample {
                 .withGroup("sample-accounts");
         var running = Consumers.committablePartitionedSource(settings, Subscription.topics(TOPIC))
                 // One message per partition at a time: a lost message must not be overtaken by a higher offset.
-                .flatMapMerge(3, partition -> partition.second().mapAsync(1, message -> {
-                    String name = Objects.requireNonNull(message.record().key());
-                    long cents = Objects.requireNonNull(message.record().value());
-                    return sharding.entityRefFor(ACCOUNT, name)
-                            .<Long>ask(
-                                    replyTo -> new Deposit(message.record().offset(), cents, replyTo),
-                                    Duration.ofMinutes(1))
-                            .thenAccept(balance -> balances.put(name, balance))
-                            .thenApply(done -> message.committableOffset());
-                }))
+                .flatMapMerge(
+                        3,
+                        partition -> partition.second().mapAsync(1, message -> {
+                            String name =
+                                    Objects.requireNonNull(message.record().key());
+                            long cents = Objects.requireNonNull(message.record().value());
+                            return sharding.entityRefFor(ACCOUNT, name)
+                                    .<Long>ask(
+                                            replyTo ->
+                                                    new Deposit(message.record().offset(), cents, replyTo),
+                                            Duration.ofMinutes(1))
+                                    .thenAccept(balance -> balances.put(name, balance))
+                                    .thenApply(done -> message.committableOffset());
+                        }))
                 .take(3)
                 .toMat(Committer.sink(), DrainingControl::new)
                 .run(system);

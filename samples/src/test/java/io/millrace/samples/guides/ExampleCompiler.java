@@ -22,8 +22,7 @@ import javax.tools.ToolProvider;
  */
 final class ExampleCompiler {
     /** A class of the client needs its own line if the generated code has a class of the same name. */
-    private static final String IMPORTS =
-            """
+    private static final String IMPORTS = """
             import akka.*;
             import akka.actor.testkit.typed.javadsl.*;
             import akka.pattern.StatusReply;
@@ -112,8 +111,7 @@ final class ExampleCompiler {
                 %s
                 }
                 }
-                """
-                .formatted(
+                """.formatted(
                         imports.isEmpty() ? IMPORTS : imports,
                         example.className(),
                         Fixtures.of(example.page()).getCanonicalName(),

@@ -46,8 +46,10 @@ public final class WordCountCrashCheck {
                 Producer producer = client.newProducer()) {
             StreamSupport.deleteTopics(client, "sample-words-");
             Process sample = startSample(args[0]);
-            await("the sample has created its topics", () -> client.admin().listTopics(false).stream()
-                    .anyMatch(topic -> topic.name().equals(CHANGELOG)));
+            await(
+                    "the sample has created its topics",
+                    () -> client.admin().listTopics(false).stream()
+                            .anyMatch(topic -> topic.name().equals(CHANGELOG)));
             // The text repeats, one line for each second of event time, until all faults have happened.
             List<String> sent = new ArrayList<>();
             Runnable feed = () -> {

@@ -104,9 +104,11 @@ class AnyBrokerTest {
     void replicationUsesDedicatedConnections() {
         for (int id = 1; id <= BROKERS; id++) {
             int broker = id;
-            Await.until("broker " + id + " is connected to both other brokers", () -> cluster.get(broker, "/metrics")
-                    .filter(metrics -> metrics.body().lines().anyMatch("millrace_peer_connections 2.0"::equals))
-                    .isPresent());
+            Await.until(
+                    "broker " + id + " is connected to both other brokers",
+                    () -> cluster.get(broker, "/metrics")
+                            .filter(metrics -> metrics.body().lines().anyMatch("millrace_peer_connections 2.0"::equals))
+                            .isPresent());
         }
     }
 

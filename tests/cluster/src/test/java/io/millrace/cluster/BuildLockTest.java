@@ -13,8 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class BuildLockTest {
     /** {@code run BUILD} starts a script that calls the function BUILD unless the file {@code built} exists. */
-    private static final String FUNCTIONS =
-            """
+    private static final String FUNCTIONS = """
             is_built() { [ -f built ]; }
             build() { echo built >>built; }
             run() { bash -euc '. "$BUILD_SCRIPT"; build_unless is_built "$0"' "$1"; }
@@ -26,8 +25,7 @@ class BuildLockTest {
 
     @Test
     void secondScriptWaitsForABuildWhoseFilesAlreadyLookCurrent() throws Exception {
-        Path home = shell(
-                """
+        Path home = shell("""
                 slow_build() { build; until [ -s second.err ]; do sleep 0.05; done; }
                 run slow_build &
                 until is_built; do sleep 0.05; done
@@ -42,8 +40,7 @@ class BuildLockTest {
 
     @Test
     void lockOfAKilledScriptIsTakenOver() throws Exception {
-        Path home = shell(
-                """
+        Path home = shell("""
                 killed_build() { sh -c 'kill -9 $0 $PPID' $$; }
                 run killed_build || ls target >left
                 run build
@@ -56,8 +53,7 @@ class BuildLockTest {
 
     @Test
     void buildsOfManyScriptsDoNotOverlap() throws Exception {
-        Path home = shell(
-                """
+        Path home = shell("""
                 is_built() { false; }
                 exclusive_build() { mkdir building; build; rmdir building; }
                 for script in 1 2 3 4 5 6; do run exclusive_build & scripts="$scripts $!"; done
@@ -69,8 +65,7 @@ class BuildLockTest {
 
     @Test
     void lockNeedsNoLinks() throws Exception {
-        Path home = shell(
-                """
+        Path home = shell("""
                 ln() { echo "ln: Operation not permitted" >&2; exit 1; }
                 run build
                 """);

@@ -50,10 +50,12 @@ class CatchUpTrafficTest {
         cluster.start(3);
         for (int partition = 0; partition < partitions; partition++) {
             int awaited = partition;
-            Await.until("broker 3 has partition " + partition, () -> cluster.partition(1, TOPIC, awaited)
-                    .map(page -> page.path("replicas").path("3"))
-                    .filter(replica -> replica.path("highWatermark").asLong() >= records / partitions)
-                    .isPresent());
+            Await.until(
+                    "broker 3 has partition " + partition,
+                    () -> cluster.partition(1, TOPIC, awaited)
+                            .map(page -> page.path("replicas").path("3"))
+                            .filter(replica -> replica.path("highWatermark").asLong() >= records / partitions)
+                            .isPresent());
         }
         return (sentBytes(cluster) - before) / records / RECORD_BYTES;
     }
@@ -79,9 +81,7 @@ class CatchUpTrafficTest {
     }
 
     private static Path compileSlowFsync(Path directory) throws Exception {
-        Files.writeString(
-                directory.resolve("slow.c"),
-                """
+        Files.writeString(directory.resolve("slow.c"), """
                 #include <sys/syscall.h>
                 #include <unistd.h>
                 int fdatasync(int file) { usleep(200000); return syscall(SYS_fdatasync, file); }

@@ -40,9 +40,11 @@ class ClusterGrowthTest {
             cluster.start(3, seed);
             cluster.awaitReady(3);
             awaitVoters("1 VOTER", "2 VOTER", "3 VOTER");
-            Await.until("the groups topic has three replicas", () -> cluster.page(2, "/api/v1/topics/__groups")
-                    .filter(page -> page.at("/topic/replicationFactor").asInt() == 3)
-                    .isPresent());
+            Await.until(
+                    "the groups topic has three replicas",
+                    () -> cluster.page(2, "/api/v1/topics/__groups")
+                            .filter(page -> page.at("/topic/replicationFactor").asInt() == 3)
+                            .isPresent());
             administer("topic reassign orders --replication-factor 3");
 
             cluster.killAndWipe(1);
@@ -90,13 +92,15 @@ class ClusterGrowthTest {
     }
 
     private void awaitVoters(String... expected) {
-        Await.until("the voters are " + List.of(expected), () -> cluster.page(2, "/api/v1/voters")
-                .map(page -> page.path("members")
-                        .valueStream()
-                        .map(ClusterGrowthTest::describe)
-                        .toList())
-                .filter(List.of(expected)::equals)
-                .isPresent());
+        Await.until(
+                "the voters are " + List.of(expected),
+                () -> cluster.page(2, "/api/v1/voters")
+                        .map(page -> page.path("members")
+                                .valueStream()
+                                .map(ClusterGrowthTest::describe)
+                                .toList())
+                        .filter(List.of(expected)::equals)
+                        .isPresent());
     }
 
     private static String describe(JsonNode member) {

@@ -31,10 +31,12 @@ class ClusterResizeTest {
             administer(cluster, "topic reassign orders --replication-factor 3 --no-wait");
             cluster.kill(3);
             administer(cluster, "broker config set --all reassignment.throttle=1GiB");
-            Await.until("broker 2 has the whole log", () -> cluster.partition(1, "orders", 0).stream()
-                    .flatMap(status -> status.path("peers").valueStream())
-                    .anyMatch(peer -> peer.path("brokerId").asInt() == 2
-                            && peer.path("lagEntries").asLong(-1) == 0));
+            Await.until(
+                    "broker 2 has the whole log",
+                    () -> cluster.partition(1, "orders", 0).stream()
+                            .flatMap(status -> status.path("peers").valueStream())
+                            .anyMatch(peer -> peer.path("brokerId").asInt() == 2
+                                    && peer.path("lagEntries").asLong(-1) == 0));
             produce(cluster, 1);
             cluster.kill(2);
             produce(cluster, 1);

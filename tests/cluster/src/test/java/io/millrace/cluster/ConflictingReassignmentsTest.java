@@ -62,8 +62,9 @@ class ConflictingReassignmentsTest {
             Await.until("the drain has started", () -> read(output).contains("broker 3: 1 replica left"));
             cluster.kill(3);
             String blockedReason = "big-0 has no leader: it cannot be reassigned until";
-            Await.until("the drain reports why it is blocked", () -> read(directory.resolve("drain.out.err"))
-                    .contains(blockedReason));
+            Await.until(
+                    "the drain reports why it is blocked",
+                    () -> read(directory.resolve("drain.out.err")).contains(blockedReason));
             assertThat(succeeds(cluster, "cluster", "status"))
                     .contains("draining: 1 left", "the drain of broker 3 is blocked: " + blockedReason);
             cluster.start(3);

@@ -49,8 +49,7 @@ class DefaultHeapTest {
     }
 
     private static List<String> flagsOf(String kind, String options) throws IOException {
-        String script =
-                """
+        String script = """
                 . bin/lib/jvm.sh
                 server_flags "$0"
                 "$JAVA" "${SERVER_FLAGS[@]}" $(broker_java_options) -XX:InitialRAMPercentage=0 \

@@ -27,10 +27,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class DisasterRecoveryTest {
     private static final String PASSWORD = "the password of alice";
-    private static final String RECORD =
-            """
-            "timestampMillis":%d,"keyBase64":"/wA=","value":"kept","headers":[{"key":"h","value":null}]}"""
-                    .formatted(System.currentTimeMillis());
+    private static final String RECORD = """
+            "timestampMillis":%d,"keyBase64":"/wA=","value":"kept","headers":[{"key":"h","value":null}]}""".formatted(System.currentTimeMillis());
 
     @Test
     @Tag("full")
@@ -188,8 +186,9 @@ class DisasterRecoveryTest {
 
     private static void assertDelivered(ProcessCluster cluster, String options, String value) throws IOException {
         produce(cluster, "source" + options, value);
-        Await.until(value + " is routed", () -> admin(cluster, "consume target --until-end")
-                .contains(value));
+        Await.until(
+                value + " is routed",
+                () -> admin(cluster, "consume target --until-end").contains(value));
         assertThat(admin(cluster, "consume source --group g --until-end")).isEqualTo(value + "\n");
         assertThat(admin(cluster, "queue consume source --group q -n 1")).isEqualTo(value + "\n");
     }

@@ -70,8 +70,7 @@ class DnsBootstrapTest {
         return """
                 millrace.cluster { seeds = [], seeds-dns = "%s" }
                 akka.io.dns.async-dns.nameservers = "%s"
-                """
-                .formatted(name, dns.address());
+                """.formatted(name, dns.address());
     }
 
     private static void awaitOneCluster(ProcessCluster cluster) {

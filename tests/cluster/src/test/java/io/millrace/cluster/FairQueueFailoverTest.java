@@ -124,9 +124,10 @@ class FairQueueFailoverTest {
         for (int end = delivered.cardinality() + 4 * SHARE; delivered.cardinality() < end; ) {
             take(consumer).forEach(record -> shares.merge(tenants.get(id(record)), 1, Integer::sum));
         }
-        assertThat(List.of(NOISY, "a", "b", "c")).allSatisfy(tenant -> assertThat(shares.get(tenant))
-                .as("%s in %s", tenant, shares)
-                .isCloseTo(SHARE, withinPercentage(30)));
+        assertThat(List.of(NOISY, "a", "b", "c"))
+                .allSatisfy(tenant -> assertThat(shares.get(tenant))
+                        .as("%s in %s", tenant, shares)
+                        .isCloseTo(SHARE, withinPercentage(30)));
     }
 
     /** Waits until the clients have found the new leaders, so that no count includes the failover itself. */
@@ -185,9 +186,10 @@ class FairQueueFailoverTest {
         consumer.poll(Duration.ofMillis(100)).forEach(records::add);
         assertThat(records).as("deliveries after a confirmed acknowledgement").noneMatch(it -> confirmed.get(id(it)));
         records.forEach(record -> delivered.set(id(record)));
-        consumer.commitSync().forEach((partition, failure) -> records.stream()
-                .filter(record -> failure.isEmpty() && record.partition() == partition.partition())
-                .forEach(record -> confirmed.set(id(record))));
+        consumer.commitSync()
+                .forEach((partition, failure) -> records.stream()
+                        .filter(record -> failure.isEmpty() && record.partition() == partition.partition())
+                        .forEach(record -> confirmed.set(id(record))));
         return records;
     }
 

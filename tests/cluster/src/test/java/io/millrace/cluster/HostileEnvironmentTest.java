@@ -199,18 +199,13 @@ class HostileEnvironmentTest {
         int httpPort = Ports.reserveOne();
         try (NameServer dns = new NameServer();
                 ProcessCluster cluster = ProcessCluster.onOneHttpPort(
-                        directory,
-                        1,
-                        httpPort,
-                        id ->
-                                """
+                        directory, 1, httpPort, id -> """
                         millrace.cluster { host = "::1", seeds = [], seeds-dns = "six.test:%d" }
                         millrace.client.host = "[::1]"
                         millrace.http { host = "::", advertised-host = "::1" }
                         millrace.security.allow-insecure = true
                         akka.io.dns.async-dns.nameservers = "%s"
-                        """
-                                        .formatted(httpPort, dns.address()))) {
+                        """.formatted(httpPort, dns.address()))) {
             dns.setAddresses("six.test", "::1");
             cluster.start(1);
             cluster.awaitReady(1);

@@ -77,10 +77,12 @@ class MembershipTest {
     private static void awaitAllConnected(ProcessCluster cluster) {
         for (int id : List.of(2, 3, 1)) {
             cluster.awaitReady(id);
-            Await.until("broker " + id + " reaches all brokers", () -> cluster.page(id, "/api/v1/brokers")
-                    .map(page -> page.findValues("alive"))
-                    .filter(alive -> alive.size() == 3 && alive.stream().allMatch(JsonNode::booleanValue))
-                    .isPresent());
+            Await.until(
+                    "broker " + id + " reaches all brokers",
+                    () -> cluster.page(id, "/api/v1/brokers")
+                            .map(page -> page.findValues("alive"))
+                            .filter(alive -> alive.size() == 3 && alive.stream().allMatch(JsonNode::booleanValue))
+                            .isPresent());
         }
     }
 }

@@ -91,8 +91,9 @@ class OverloadTest {
                 assertThat(counts).allMatch(count -> count.join() == 1);
             }
             assertNothingWasShed(cluster);
-            Await.until("the response memory is released", () -> metrics(cluster)
-                    .contains("millrace_response_buffer_bytes 0.0"));
+            Await.until(
+                    "the response memory is released",
+                    () -> metrics(cluster).contains("millrace_response_buffer_bytes 0.0"));
         }
     }
 

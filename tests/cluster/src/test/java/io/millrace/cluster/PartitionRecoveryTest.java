@@ -30,8 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Order(Integer.MAX_VALUE - 2) // long tests start early; see junit-platform.properties
 @Tag("slow")
 class PartitionRecoveryTest {
-    private static final String SETTINGS =
-            """
+    private static final String SETTINGS = """
             millrace.cluster { metadata-voters = [3], quorum-size = 1, coordinators = 1 }
             millrace.passivation.eager-partitions = 0
             """;
@@ -259,13 +258,15 @@ class PartitionRecoveryTest {
     private static void awaitCopy(ProcessCluster cluster, MillraceClient client, String topic, int broker) {
         long end = Await.untilReturned(
                 () -> partitionOf(client, topic).highWatermark().orElseThrow());
-        Await.until("broker " + broker + " has " + topic, () -> cluster.partition(broker, topic, 0)
-                .filter(page -> page.path("replicas")
-                                .path("" + broker)
-                                .path("highWatermark")
-                                .asLong(-1)
-                        >= end)
-                .isPresent());
+        Await.until(
+                "broker " + broker + " has " + topic,
+                () -> cluster.partition(broker, topic, 0)
+                        .filter(page -> page.path("replicas")
+                                        .path("" + broker)
+                                        .path("highWatermark")
+                                        .asLong(-1)
+                                >= end)
+                        .isPresent());
     }
 
     private static String admin(ProcessCluster cluster, String command) {

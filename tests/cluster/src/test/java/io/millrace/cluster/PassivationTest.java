@@ -56,14 +56,12 @@ class PassivationTest {
     private static final List<Integer> BROKERS = List.of(1, 2, 3);
     private static final int ACTIVE_MAX = 16;
     private static final int FETCH_WAIT_MILLIS = 60_000;
-    private static final String SETTINGS =
-            """
+    private static final String SETTINGS = """
             millrace {
               passivation { idle-time = 300 ms, eager-partitions = 0, active-replicas = %d }
               cleanup-interval = 1 s, scrub-interval = 1 s, leader-balance.enabled = off
             }
-            """
-                    .formatted(ACTIVE_MAX);
+            """.formatted(ACTIVE_MAX);
 
     private ProcessCluster cluster;
     private Admin admin;
@@ -490,9 +488,11 @@ class PassivationTest {
 
     private void awaitHealthy() {
         for (int id : BROKERS) {
-            Await.until("the broker is healthy", () -> cluster.page(id, "/api/v1/health"), page -> page.filter(
-                            it -> it.path("status").asText().equals("OK"))
-                    .isPresent());
+            Await.until(
+                    "the broker is healthy",
+                    () -> cluster.page(id, "/api/v1/health"),
+                    page -> page.filter(it -> it.path("status").asText().equals("OK"))
+                            .isPresent());
         }
     }
 

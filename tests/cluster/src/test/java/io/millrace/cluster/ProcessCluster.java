@@ -172,8 +172,7 @@ public final class ProcessCluster implements AutoCloseable {
                   client { host = "127.0.0.1", port = %d }
                   http { host = "%s", port = %s }
                 }
-                """
-                        .formatted(
+                """.formatted(
                                 id,
                                 dataOf(id),
                                 layout.clusterPort(id),

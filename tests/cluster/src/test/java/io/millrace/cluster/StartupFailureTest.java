@@ -92,9 +92,7 @@ class StartupFailureTest {
 
     @Test
     void reportsAllConfigurationErrors() throws Exception {
-        Path config = Files.writeString(
-                directory.resolve("wrong.conf"),
-                """
+        Path config = Files.writeString(directory.resolve("wrong.conf"), """
                 millrace {
                   broker-id = -1
                   clinet { port = 9 }
@@ -118,9 +116,7 @@ class StartupFailureTest {
 
     private static Path configuration(String name, int id, String seeds, String voters, Path data) throws IOException {
         Ports ports = Ports.reserve(4);
-        return Files.writeString(
-                directory.resolve(name + ".conf"),
-                """
+        return Files.writeString(directory.resolve(name + ".conf"), """
                 millrace {
                   broker-id = %d
                   data-dir = "%s"
@@ -129,8 +125,8 @@ class StartupFailureTest {
                   http.port = %d
                   cluster.replication-port = %d
                 }
-                """
-                        .formatted(id, data, ports.get(0), seeds, voters, ports.get(1), ports.get(2), ports.get(3)));
+                """.formatted(
+                        id, data, ports.get(0), seeds, voters, ports.get(1), ports.get(2), ports.get(3)));
     }
 
     private static List<String> onFreePorts() {

@@ -42,9 +42,7 @@ class CiScriptTest {
     @Test
     void skippedTestsAreListedAtTheEnd(@TempDir Path directory) throws Exception {
         Path reports = Files.createDirectories(directory.resolve("module/target/surefire-reports"));
-        Files.writeString(
-                reports.resolve("TEST-a.DiskTest.xml"),
-                """
+        Files.writeString(reports.resolve("TEST-a.DiskTest.xml"), """
                 <testcase name="passes" classname="a.DiskTest" time="1.0"/>
                 <testcase name="fills(Path)" classname="a.DiskTest" time="0.1">
                   <skipped type="org.opentest4j.TestAbortedException"><![CDATA[org.opentest4j.TestAbortedException: no root
@@ -55,9 +53,7 @@ class CiScriptTest {
                 </testcase>
                 """);
 
-        Result result = runFastStage(
-                directory,
-                """
+        Result result = runFastStage(directory, """
                 touch -t 209901010000 module/target/surefire-reports/*
                 echo '[WARNING] Tests run: 10, Failures: 0, Errors: 0, Skipped: 2'
                 """);

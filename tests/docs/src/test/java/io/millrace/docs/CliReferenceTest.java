@@ -14,8 +14,7 @@ import picocli.CommandLine.Model.OptionSpec;
 
 /** Generates {@code cli.md} from the help texts of all visible commands. */
 class CliReferenceTest {
-    private static final String INTRODUCTION =
-            """
+    private static final String INTRODUCTION = """
             # Command line reference
 
             The `--help` text of every `millrace` command. For contexts, shell completion and examples, see
@@ -23,8 +22,7 @@ class CliReferenceTest {
             summary here; run them with `--help` for their options.
 
             """;
-    private static final String CONNECTION_SECTION =
-            """
+    private static final String CONNECTION_SECTION = """
 
             ## Connection options
 

@@ -58,8 +58,7 @@ class ClientSettingsReferenceTest {
             Pattern.compile("(?s)/\\*\\*((?:(?!\\*/).)*+)\\*/\\s*public (?:<\\w+> )?Builder (\\w+)\\(([^)]*)\\)");
     private static final Pattern PARAMETER = Pattern.compile("(?s)@param (\\w+) (.*?)(?=\n@|\\z)");
 
-    private static final String INTRODUCTION =
-            """
+    private static final String INTRODUCTION = """
             # Client settings
 
             These are the settings of the [Java client](../guides/java-client.md).

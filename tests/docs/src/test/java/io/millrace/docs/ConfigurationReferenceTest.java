@@ -16,8 +16,7 @@ import org.junit.jupiter.api.Test;
 class ConfigurationReferenceTest {
     private static final String SOURCE = "broker/node/src/main/resources/reference.conf";
     private static final String GENERAL = "General";
-    private static final String NOTES =
-            """
+    private static final String NOTES = """
             The keys below are relative to `millrace`. A setting marked *dynamic* can be changed without a restart, with
             `millrace broker config set`. `millrace broker config describe --broker N` shows the values in effect.
             For the settings of a single topic, see [Topic settings](topic-settings.md).

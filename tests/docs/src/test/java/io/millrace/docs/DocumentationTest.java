@@ -89,9 +89,7 @@ class DocumentationTest {
 
     @Test
     void missingFilesAndHeadingsAreReported(@TempDir Path directory) throws IOException {
-        Path page = Files.writeString(
-                directory.resolve("page.md"),
-                """
+        Path page = Files.writeString(directory.resolve("page.md"), """
                 # The `first` heading
                 [a](page.md) [b](#the-first-heading) [c](https://example.org/x.md) `[d](code.md)`
                 [e](missing.md) [f](page.md#comment)

@@ -189,9 +189,10 @@ class BackupTest {
         List<String> exported = new ArrayList<>();
         assertThat(ScheduledMessages.onlyIn(checkpoint, Checkpoint.getDefaultInstance()))
                 .filteredOn(request -> ScheduledMessages.topicOf(request).equals("in"))
-                .map(request -> ScheduledMessages.read(checkpoints, request, entry -> entry.getScheduled()
-                        .getMessagesList()
-                        .forEach(it -> exported.add(it.getId()))))
+                .map(request -> ScheduledMessages.read(
+                        checkpoints,
+                        request,
+                        entry -> entry.getScheduled().getMessagesList().forEach(it -> exported.add(it.getId()))))
                 .contains(false);
 
         assertThat(exported).containsExactly(waiting);

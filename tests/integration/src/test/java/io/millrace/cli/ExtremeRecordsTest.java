@@ -202,8 +202,9 @@ class ExtremeRecordsTest {
         source.admin().createTopic("zeros", 10, 1, ANY_TIME);
         RecordBatchBuilder builder = new RecordBatchBuilder(16 << 20);
         byte[] zeros = new byte[1_000_000];
-        IntStream.range(0, 16).forEach(i -> assertThat(builder.tryAppend(1L << 40, null, Bytes.wrap(zeros), List.of()))
-                .isTrue());
+        IntStream.range(0, 16)
+                .forEach(i -> assertThat(builder.tryAppend(1L << 40, null, Bytes.wrap(zeros), List.of()))
+                        .isTrue());
         byte[] batch = builder.build(Compression.ZSTD).toByteArray();
 
         for (int i = 0; i < 5; i++) {
@@ -386,8 +387,10 @@ class ExtremeRecordsTest {
 
     /** Waits until the topic exists and has reached the offset. */
     static List<StoredRecord> read(MillraceClient client, String topic, long end) {
-        Await.until(topic + " exists", () -> client.admin().listTopics(false).stream()
-                .anyMatch(it -> it.name().equals(topic)));
+        Await.until(
+                topic + " exists",
+                () -> client.admin().listTopics(false).stream()
+                        .anyMatch(it -> it.name().equals(topic)));
         List<StoredRecord> records = new ArrayList<>();
         for (long offset = 0; offset < end; ) {
             assertThat(Thread.interrupted()).as(topic).isFalse();

@@ -124,8 +124,10 @@ class LargeRecordsTest {
                         "table",
                         Map.of("cleanup.policy", "compact", "segment.ms", "1", "min.cleanable.dirty.ratio", "0"),
                         List.of());
-        Await.until("the log is compacted", () -> source.reader("table", 0).fetch(0).join().records().stream()
-                .noneMatch(it -> it.offset() == 0));
+        Await.until(
+                "the log is compacted",
+                () -> source.reader("table", 0).fetch(0).join().records().stream()
+                        .noneMatch(it -> it.offset() == 0));
 
         SOURCE.cluster().stopBroker(1);
         try (var own = source.newProducer()) { // This write needs broker 3 to have caught up.

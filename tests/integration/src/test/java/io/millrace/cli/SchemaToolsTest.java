@@ -207,8 +207,10 @@ class SchemaToolsTest {
     }
 
     private void awaitCopies(String topic, int count) {
-        Await.until(topic + " exists", () -> target.admin().listTopics(false).stream()
-                .anyMatch(it -> it.name().equals(topic)));
+        Await.until(
+                topic + " exists",
+                () -> target.admin().listTopics(false).stream()
+                        .anyMatch(it -> it.name().equals(topic)));
         Await.until(
                 count + " records are copied", () -> target.importer(topic, 0).endOffset() >= count);
     }

@@ -107,8 +107,9 @@ class TieredReadersTest {
             producer.abortTransaction();
         }
         for (String topic : topics.keySet()) {
-            Await.until("only the tail is on disk", () -> remoteLogs(topic)
-                    .allMatch(log -> log.localStartOffset() == TAIL));
+            Await.until(
+                    "only the tail is on disk",
+                    () -> remoteLogs(topic).allMatch(log -> log.localStartOffset() == TAIL));
             client.admin().alterTopic(topic, Map.of("remote.log.copy.disable", "true"), List.of());
         }
         try (var producer = client.newProducer()) {
@@ -273,8 +274,9 @@ class TieredReadersTest {
                 cli("route create copy --from outage --to routed --from-beginning");
                 assertThat(take(1, () -> poll(kafka))).containsExactly("local");
                 assertThat(queue.receive(1, POLL)).isEmpty();
-                Await.until("the route reports the outage", () -> cli("route describe copy")
-                        .contains("object store"));
+                Await.until(
+                        "the route reports the outage",
+                        () -> cli("route describe copy").contains("object store"));
                 assertThat(httpFetch("outage").statusCode()).isEqualTo(503);
                 assertThat(get("/api/v1/health")).contains("REMOTE_STORAGE_FAILING", "outage-0");
                 assertThat(metric("read_failures_total")).isPositive();

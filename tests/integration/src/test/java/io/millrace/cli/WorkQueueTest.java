@@ -276,8 +276,9 @@ class WorkQueueTest {
         try (MillraceClient tool =
                 CLUSTER.clientBuilder().firstContactTimeout(WAIT).build()) {
             assertThatThrownBy(() -> tool.queue("invalid", "missing").process(message -> {}))
-                    .isInstanceOfSatisfying(MillraceException.class, e -> assertThat(e.errorCode())
-                            .isEqualTo(ErrorCode.UNKNOWN_TOPIC));
+                    .isInstanceOfSatisfying(
+                            MillraceException.class,
+                            e -> assertThat(e.errorCode()).isEqualTo(ErrorCode.UNKNOWN_TOPIC));
         }
         assertThatThrownBy(() -> admin.alterGroup("invalid", Map.of("ordering", "random")))
                 .hasMessageContaining("none or key");
@@ -509,9 +510,11 @@ class WorkQueueTest {
                 return admin.describeGroup("demo-shipping").partitions().stream()
                         .anyMatch(progress -> progress.delayed() != 0);
             });
-            Await.until("the demo has a noisy tenant", () -> admin.listGroups().stream()
-                    .flatMap(group -> admin.describeGroup(group.name()).largestKeys().stream())
-                    .anyMatch(key -> key.key().equals("megastore") && key.backlog() > 100));
+            Await.until(
+                    "the demo has a noisy tenant",
+                    () -> admin.listGroups().stream()
+                            .flatMap(group -> admin.describeGroup(group.name()).largestKeys().stream())
+                            .anyMatch(key -> key.key().equals("megastore") && key.backlog() > 100));
         } finally {
             thread.interrupt();
         }
@@ -563,8 +566,9 @@ class WorkQueueTest {
             named.queue("named", "named").ready().join();
             var consumer = named.newConsumer(ConsumerSettings.DEFAULT.withGroup("readers"));
             consumer.subscribe(List.of("named"));
-            Await.until("the consumer has joined", () -> !consumer.poll(Duration.ofMillis(100))
-                    .isEmpty());
+            Await.until(
+                    "the consumer has joined",
+                    () -> !consumer.poll(Duration.ofMillis(100)).isEmpty());
 
             for (String command :
                     List.of("queue describe named", "group describe readers", "group describe readers --members")) {
@@ -603,8 +607,10 @@ class WorkQueueTest {
     }
 
     private DeadLetter awaitDeadLetter(String group, String topic) {
-        Await.until("there is a dead letter", () -> admin.describeGroup(group).partitions().stream()
-                .anyMatch(progress -> progress.deadLettered() != 0));
+        Await.until(
+                "there is a dead letter",
+                () -> admin.describeGroup(group).partitions().stream()
+                        .anyMatch(progress -> progress.deadLettered() != 0));
         List<DeadLetter> letters = admin.listDeadLetters(group, topic, 10);
         assertThat(letters).hasSize(1);
         return letters.get(0);

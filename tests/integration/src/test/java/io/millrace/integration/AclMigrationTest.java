@@ -48,17 +48,15 @@ class AclMigrationTest {
     void copiedRulesFollowTheSourceUntilTheCutoverAndOwnRulesStay(@TempDir Path directory) throws IOException {
         MillraceClient source = SOURCE.cluster().client();
         SecurityAdmin target = TARGET.cluster().client().security();
-        Path config = Files.writeString(
-                directory.resolve("source.properties"),
-                """
+        Path config = Files.writeString(directory.resolve("source.properties"), """
                 security.protocol=SASL_SSL
                 sasl.mechanism=PLAIN
                 sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
                 username="mirror" password="%s";
                 ssl.truststore.type=PEM
                 ssl.truststore.location=%s
-                """
-                        .formatted(PASSWORD, SOURCE.cluster().securityFiles().caFile()));
+                """.formatted(
+                        PASSWORD, SOURCE.cluster().securityFiles().caFile()));
         source.security().createUser("mirror", PASSWORD);
         source.admin().createTopic("orders", 1, 1);
         assertThat(cutOver(config)).startsWith("1 ").contains("DESCRIBE the cluster");

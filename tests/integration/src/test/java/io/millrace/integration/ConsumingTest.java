@@ -55,9 +55,10 @@ class ConsumingTest {
                     .collect(Collectors.groupingBy(
                             ConsumerRecord::topicPartition,
                             Collectors.mapping(ConsumerRecord::offset, Collectors.toList())));
-            offsets.values().forEach(each -> assertThat(each)
-                    .containsExactlyElementsOf(
-                            LongStream.range(0, each.size()).boxed().toList()));
+            offsets.values()
+                    .forEach(each -> assertThat(each)
+                            .containsExactlyElementsOf(
+                                    LongStream.range(0, each.size()).boxed().toList()));
             assertThat(records.stream()
                             .map(r -> Objects.requireNonNull(r.value()))
                             .distinct())

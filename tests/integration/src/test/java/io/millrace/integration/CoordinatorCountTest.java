@@ -143,8 +143,11 @@ class CoordinatorCountTest {
             settings.put("millrace.cluster.coordinators", Integer.toString(coordinators[id - 1]));
             brokers.add(Broker.start(SettingsLoader.load(Optional.empty(), Map.of(), settings)));
         }
-        Await.until("all brokers are ready", () -> brokers.stream()
-                .allMatch(broker -> broker.whenReady().toCompletableFuture().isDone()));
+        Await.until(
+                "all brokers are ready",
+                () -> brokers.stream()
+                        .allMatch(broker ->
+                                broker.whenReady().toCompletableFuture().isDone()));
     }
 
     private void stopBrokers() {

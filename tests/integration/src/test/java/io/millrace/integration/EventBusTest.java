@@ -573,7 +573,9 @@ class EventBusTest {
                 "the dead letters are written",
                 () -> client.queueAdmin().listDeadLetters(name, name, 10),
                 found -> found.size() >= reasons.length);
-        assertThat(letters).zipSatisfy(List.of(reasons), (letter, reason) -> assertThat(letter.reason())
-                .contains(reason));
+        assertThat(letters)
+                .zipSatisfy(
+                        List.of(reasons),
+                        (letter, reason) -> assertThat(letter.reason()).contains(reason));
     }
 }

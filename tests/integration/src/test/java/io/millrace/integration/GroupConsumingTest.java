@@ -103,9 +103,11 @@ class GroupConsumingTest {
             members.forEach(Member::leave);
             assertThat(handled).hasSize(PARTITIONS);
             // Graceful rebalances cause no duplicates and no reordering.
-            handled.values().forEach(offsets -> assertThat(offsets)
-                    .containsExactlyElementsOf(
-                            LongStream.range(0, all / PARTITIONS).boxed().toList()));
+            handled.values()
+                    .forEach(offsets -> assertThat(offsets)
+                            .containsExactlyElementsOf(LongStream.range(0, all / PARTITIONS)
+                                    .boxed()
+                                    .toList()));
         }
     }
 

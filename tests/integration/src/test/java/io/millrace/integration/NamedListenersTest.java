@@ -237,8 +237,11 @@ class NamedListenersTest {
         assertThat(metadata("partial", 5).errorCounts()).containsOnlyKeys(Errors.NONE, Errors.LEADER_NOT_AVAILABLE);
 
         var wanted = new FetchRequestData.FetchTopic().setTopicId(topic.topicId());
-        IntStream.of(1, 2).forEach(number -> wanted.partitions()
-                .add(new FetchRequestData.FetchPartition().setPartition(number).setPartitionMaxBytes(100)));
+        IntStream.of(1, 2)
+                .forEach(number -> wanted.partitions()
+                        .add(new FetchRequestData.FetchPartition()
+                                .setPartition(number)
+                                .setPartitionMaxBytes(100)));
         var fetched = (FetchResponse)
                 call("partial", new FetchRequest(new FetchRequestData().setTopics(List.of(wanted)), (short) 16));
         assertThat(List.copyOf(fetched.data().nodeEndpoints()))
@@ -271,8 +274,9 @@ class NamedListenersTest {
         restarted.whenReady().toCompletableFuture().join();
         String address = "localhost:" + port("late", 2);
 
-        Await.until("the new listener is advertised", () -> cli("cluster -b " + address)
-                .matches("(?s).*2 +late +" + address + " +SASL_PLAINTEXT.*"));
+        Await.until(
+                "the new listener is advertised",
+                () -> cli("cluster -b " + address).matches("(?s).*2 +late +" + address + " +SASL_PLAINTEXT.*"));
         assertThat(cli("broker list -b " + address)).containsPattern("1 +- +up").contains(address);
         try (Admin admin = Admin.create(kafka("sasl"))) {
             var broker = new ConfigResource(ConfigResource.Type.BROKER, "2");
@@ -382,8 +386,9 @@ class NamedListenersTest {
     }
 
     private static void assertFails(Runnable call, ErrorCode expected) {
-        assertThatThrownBy(call::run).isInstanceOfSatisfying(MillraceException.class, e -> assertThat(e.errorCode())
-                .isEqualTo(expected));
+        assertThatThrownBy(call::run)
+                .isInstanceOfSatisfying(
+                        MillraceException.class, e -> assertThat(e.errorCode()).isEqualTo(expected));
     }
 
     private static GetIdentityResponse identityOf(MillraceClient client) {

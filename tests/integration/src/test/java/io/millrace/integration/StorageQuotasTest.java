@@ -196,10 +196,12 @@ class StorageQuotasTest {
         cluster.awaitMetadata();
 
         assertThat(tenant.admin().growTopic(name, 2).owner()).hasValue(other);
-        assertFails(ErrorCode.NOT_AUTHORIZED, () -> tenant.admin()
-                .alterTopic(TopicChange.ofOwner(name, user), Duration.ZERO));
-        assertFails(ErrorCode.INVALID_REQUEST, () -> admin.admin()
-                .alterTopic(TopicChange.ofOwner(name, Principal.ANY_USER), Duration.ZERO));
+        assertFails(
+                ErrorCode.NOT_AUTHORIZED,
+                () -> tenant.admin().alterTopic(TopicChange.ofOwner(name, user), Duration.ZERO));
+        assertFails(
+                ErrorCode.INVALID_REQUEST,
+                () -> admin.admin().alterTopic(TopicChange.ofOwner(name, Principal.ANY_USER), Duration.ZERO));
 
         send(admin, name);
         admin.admin().alterTopic(TopicChange.ofOwner(name, user), Duration.ZERO);
@@ -283,7 +285,8 @@ class StorageQuotasTest {
     }
 
     private static void assertFails(ErrorCode code, ThrowingCallable call) {
-        assertThatThrownBy(call).isInstanceOfSatisfying(MillraceException.class, e -> assertThat(e.errorCode())
-                .isEqualTo(code));
+        assertThatThrownBy(call)
+                .isInstanceOfSatisfying(
+                        MillraceException.class, e -> assertThat(e.errorCode()).isEqualTo(code));
     }
 }

@@ -279,13 +279,15 @@ class TieredRestoreTest {
 
     /** Waits until partition 0 has uploaded the records before an offset, and has deleted its own copy of them. */
     static void awaitOnlyRemote(MillraceClient client, String topic, long offset) {
-        Await.until("the local log of " + topic + " starts at " + offset, () -> client.admin()
-                .describeTopic(topic)
-                .partitions()
-                .get(0)
-                .remote()
-                .filter(remote -> remote.localStartOffset() >= offset)
-                .isPresent());
+        Await.until(
+                "the local log of " + topic + " starts at " + offset,
+                () -> client.admin()
+                        .describeTopic(topic)
+                        .partitions()
+                        .get(0)
+                        .remote()
+                        .filter(remote -> remote.localStartOffset() >= offset)
+                        .isPresent());
     }
 
     private static List<String> consumeAndCommit(int count) {

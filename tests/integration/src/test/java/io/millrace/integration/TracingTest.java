@@ -199,12 +199,10 @@ class TracingTest {
     @Test
     void sqsMessageAttributeContinuesTheTrace() throws Exception {
         recordInNewTopic("sqs");
-        String body =
-                """
+        String body = """
                 {"QueueUrl": "sqs", "MessageBody": "job",
                  "MessageAttributes": {"traceparent": {"DataType": "String", "StringValue": "00-%s-%s-01"}}}
-                """
-                        .formatted("43".repeat(16), "44".repeat(8));
+                """.formatted("43".repeat(16), "44".repeat(8));
         HttpRequest send = HttpRequest.newBuilder(CLUSTER.http(1))
                 .version(HttpClient.Version.HTTP_1_1)
                 .header("X-Amz-Target", "AmazonSQS.SendMessage")
@@ -230,9 +228,7 @@ class TracingTest {
     @Tag("full")
     void applicationCompilesAndRunsWithoutOpenTelemetry(@TempDir Path directory) throws Exception {
         recordInNewTopic("untraced");
-        Path source = Files.writeString(
-                directory.resolve("App.java"),
-                """
+        Path source = Files.writeString(directory.resolve("App.java"), """
                 import io.millrace.client.MillraceClient;
                 import io.millrace.client.producer.ProducerRecord;
 

@@ -105,8 +105,9 @@ class TransactionalClientTest {
                         send(transaction, "slow", 0, "late");
                     }
                 }))
-                .isInstanceOfSatisfying(MillraceException.class, e -> assertThat(e.errorCode())
-                        .isEqualTo(ErrorCode.TRANSACTION_ABORTED))
+                .isInstanceOfSatisfying(
+                        MillraceException.class,
+                        e -> assertThat(e.errorCode()).isEqualTo(ErrorCode.TRANSACTION_ABORTED))
                 .hasNoSuppressedExceptions();
         for (boolean committed = false; !committed; ) {
             try {

@@ -18,8 +18,7 @@ import java.util.List;
  * of each message in memory. It runs in its own process with its own libraries, and ends with this JVM at the latest.
  */
 public final class ElasticMqProcess implements AutoCloseable {
-    private static final String SCRIPT =
-            """
+    private static final String SCRIPT = """
             set -e
             . "$MILLRACE_HOME/bin/lib/sqs.sh"
             download_sqs_jars elasticmq

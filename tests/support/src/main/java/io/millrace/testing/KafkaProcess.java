@@ -15,8 +15,7 @@ import java.util.List;
 /** A real single-node Kafka, which {@code bin/lib/kafka.sh} downloads and starts. It ends with this JVM at the latest. */
 public final class KafkaProcess implements AutoCloseable {
     /** The shell waits for the end of its input, so Kafka also stops if this JVM is killed. */
-    private static final String SCRIPT =
-            """
+    private static final String SCRIPT = """
             set -e
             . "$MILLRACE_HOME/bin/lib/kafka.sh"
             download_kafka_tools

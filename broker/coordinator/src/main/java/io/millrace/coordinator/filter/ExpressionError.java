@@ -31,14 +31,13 @@ public record ExpressionError(String message, boolean isMissingField) {
         Matcher at = POSITION.matcher(String.valueOf(thrown.getMessage()));
         boolean hasPosition = at.lookingAt();
         String name = hasPosition ? at.group(2) : null;
-        String problem =
-                switch (thrown.getErrorCode()) {
-                    case ATTRIBUTE_NOT_FOUND ->
-                        name == null ? "a header or field is missing" : "the header or field '" + name + "' is missing";
-                    case OVERLOAD_NOT_FOUND, INVALID_ARGUMENT -> "a value is null or has the wrong type";
-                    case BAD_FORMAT -> "a conversion such as int() cannot parse its text";
-                    default -> "the evaluation has failed with " + thrown.getErrorCode();
-                };
+        String problem = switch (thrown.getErrorCode()) {
+            case ATTRIBUTE_NOT_FOUND ->
+                name == null ? "a header or field is missing" : "the header or field '" + name + "' is missing";
+            case OVERLOAD_NOT_FOUND, INVALID_ARGUMENT -> "a value is null or has the wrong type";
+            case BAD_FORMAT -> "a conversion such as int() cannot parse its text";
+            default -> "the evaluation has failed with " + thrown.getErrorCode();
+        };
         String position = hasPosition ? FilterProgram.prefix(program.locate(Integer.parseInt(at.group(1)))) : "";
         return new ExpressionError(position + problem, thrown.getErrorCode() == CelErrorCode.ATTRIBUTE_NOT_FOUND);
     }

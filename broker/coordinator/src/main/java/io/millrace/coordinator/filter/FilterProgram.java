@@ -155,12 +155,11 @@ final class FilterProgram {
 
     /** The compiler can require only a single type, which is enough for a filter. */
     private void checkResultType(CelType type, CelAbstractSyntaxTree parsed) {
-        boolean fits =
-                switch (type.kind()) {
-                    case DYN, INT, UINT, DOUBLE -> true;
-                    case STRING, BOOL -> purpose == Purpose.FAIRNESS_KEY;
-                    default -> false;
-                };
+        boolean fits = switch (type.kind()) {
+            case DYN, INT, UINT, DOUBLE -> true;
+            case STRING, BOOL -> purpose == Purpose.FAIRNESS_KEY;
+            default -> false;
+        };
         if (!fits && purpose != Purpose.FILTER) {
             String expected = purpose == Purpose.PRIORITY ? "a number from 0 to 9" : "a string, a number or a bool";
             throw invalid(parsed.getExpr(), "expected " + expected + " but found '" + type.name() + "'");

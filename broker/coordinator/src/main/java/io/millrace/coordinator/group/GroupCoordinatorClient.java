@@ -195,20 +195,25 @@ public final class GroupCoordinatorClient {
      */
     public CompletionStage<List<PendingTransaction>> pendingTransactions(
             Predicate<PartitionKey> selected, long deadlineMillis) {
-        return collect(selected, (topic, partition) -> send(topic, partition, LIST_PENDING, 0, deadlineMillis)
-                .thenApply(reply -> accepted(reply).getPendingListed().getTransactionsList().stream()
-                        .map(it -> new PendingTransaction(it.getGroup(), it.getProducerId(), it.getTransactionNumber()))
-                        .toList())
-                .exceptionally(thrown -> List.of()));
+        return collect(
+                selected,
+                (topic, partition) -> send(topic, partition, LIST_PENDING, 0, deadlineMillis)
+                        .thenApply(reply -> accepted(reply).getPendingListed().getTransactionsList().stream()
+                                .map(it -> new PendingTransaction(
+                                        it.getGroup(), it.getProducerId(), it.getTransactionNumber()))
+                                .toList())
+                        .exceptionally(thrown -> List.of()));
     }
 
     /** Queries the selected coordinators in parallel, and concatenates their results. */
     private <T> CompletionStage<List<T>> collect(
             Predicate<PartitionKey> selected, BiFunction<TopicMetadata, Integer, CompletionStage<List<T>>> query) {
         List<CompletionStage<List<T>>> results = new ArrayList<>();
-        coordinators.topic().ifPresent(topic -> IntStream.range(0, topic.partitionCount())
-                .filter(partition -> selected.test(new PartitionKey(topic.id(), partition)))
-                .forEach(partition -> results.add(query.apply(topic, partition))));
+        coordinators
+                .topic()
+                .ifPresent(topic -> IntStream.range(0, topic.partitionCount())
+                        .filter(partition -> selected.test(new PartitionKey(topic.id(), partition)))
+                        .forEach(partition -> results.add(query.apply(topic, partition))));
         return Stages.all(results)
                 .thenApply(lists -> lists.stream().flatMap(List::stream).toList());
     }
@@ -269,17 +274,16 @@ public final class GroupCoordinatorClient {
     }
 
     private CompletionStage<Optional<TopicMetadata>> topic(GroupCommand command, long timeoutMillis) {
-        boolean createsGroup =
-                switch (command.getTypeCase()) {
-                    case CLASSIC, COMMIT, KAFKA_COMMIT, TRANSACTIONAL_COMMIT, END_TRANSACTION -> true;
-                    case HEARTBEAT -> command.getHeartbeat().getEpoch() == 0;
-                    case CONSUMER_HEARTBEAT -> command.getConsumerHeartbeat().getEpoch() == 0;
-                    case CONFIGURE -> !command.getConfigure().getValidateOnly();
-                    // This broker may not have heard of the topic yet.
-                    case FETCH_OFFSETS -> command.getFetchOffsets().getRequireStable();
-                    case LEAVE, DELETE_OFFSETS, DELETE, DESCRIBE, DESCRIBE_CLASSIC -> false;
-                    case LIST_GROUPS, LIST_PENDING, LIST_POSITIONS, TYPE_NOT_SET -> false;
-                };
+        boolean createsGroup = switch (command.getTypeCase()) {
+            case CLASSIC, COMMIT, KAFKA_COMMIT, TRANSACTIONAL_COMMIT, END_TRANSACTION -> true;
+            case HEARTBEAT -> command.getHeartbeat().getEpoch() == 0;
+            case CONSUMER_HEARTBEAT -> command.getConsumerHeartbeat().getEpoch() == 0;
+            case CONFIGURE -> !command.getConfigure().getValidateOnly();
+            // This broker may not have heard of the topic yet.
+            case FETCH_OFFSETS -> command.getFetchOffsets().getRequireStable();
+            case LEAVE, DELETE_OFFSETS, DELETE, DESCRIBE, DESCRIBE_CLASSIC -> false;
+            case LIST_GROUPS, LIST_PENDING, LIST_POSITIONS, TYPE_NOT_SET -> false;
+        };
         return createsGroup
                 ? coordinators.ensureTopic(timeoutMillis).thenApply(Optional::of)
                 : CompletableFuture.completedFuture(coordinators.topic());
@@ -340,9 +344,10 @@ public final class GroupCoordinatorClient {
         Map<PartitionKey, GroupPartition.Builder> byKey = new TreeMap<>();
         Function<PartitionKey, GroupPartition.Builder> entry =
                 key -> byKey.computeIfAbsent(key, first -> GroupPartition.newBuilder());
-        group.getOffsetsList().forEach(offset -> entry.apply(GroupMessages.partitionOf(offset))
-                .setCommittedOffset(offset.getOffset())
-                .setMetadata(offset.getMetadata()));
+        group.getOffsetsList()
+                .forEach(offset -> entry.apply(GroupMessages.partitionOf(offset))
+                        .setCommittedOffset(offset.getOffset())
+                        .setMetadata(offset.getMetadata()));
         for (StoredMember member : group.getMembersList()) {
             for (PartitionKey key : Member.of(member).heldSince().keySet()) {
                 entry.apply(key).setMemberId(member.getMemberId());

@@ -79,9 +79,10 @@ public final class GroupLagCache {
             implements Source {
         @Override
         public CompletionStage<List<String>> groups() {
-            return all.list(isLedHere, TIMEOUT_MILLIS).thenApply(groups -> groups.stream()
-                    .map(group -> group.getSummary().getGroup())
-                    .toList());
+            return all.list(isLedHere, TIMEOUT_MILLIS)
+                    .thenApply(groups -> groups.stream()
+                            .map(group -> group.getSummary().getGroup())
+                            .toList());
         }
 
         @Override

@@ -143,11 +143,13 @@ public final class RouteWorker {
                         SCAN_RECORDS_MAX,
                         (int) Math.min(rate, WriteId.BATCH_BYTES_MAX),
                         SCAN_WAIT_MILLIS,
-                        read -> schemas.run(access.payer(step.runAs()), read::heapBytes, lookup -> producer.rules(
-                                        step.route().getTargetId())
-                                .filter(rules -> !read.topicDeleted())
-                                .map(rules -> select(step, read, rules, lookup))
-                                .orElse(new Selected(new StepResult.Failed("a topic was deleted"), 0, 0))))
+                        read -> schemas.run(
+                                access.payer(step.runAs()),
+                                read::heapBytes,
+                                lookup -> producer.rules(step.route().getTargetId())
+                                        .filter(rules -> !read.topicDeleted())
+                                        .map(rules -> select(step, read, rules, lookup))
+                                        .orElse(new Selected(new StepResult.Failed("a topic was deleted"), 0, 0))))
                 .thenCompose(selected -> selected);
         return scanned.thenCompose(it -> {
             requireStorage(step.route(), it.result());
@@ -278,9 +280,10 @@ public final class RouteWorker {
                         payer, step.writeId(), new PartitionKey(step.route().getTargetId(), partition), batch)));
         if (!letters.isEmpty()) {
             String source = step.route().getSource();
-            TopicMetadata topic = access.metadata().get().topic(source).orElseThrow(() -> new TopicError.UnknownTopic(
-                            source)
-                    .asException());
+            TopicMetadata topic = access.metadata()
+                    .get()
+                    .topic(source)
+                    .orElseThrow(() -> new TopicError.UnknownTopic(source).asException());
             writes.add(deadLetterTopics
                     .partitionFor(topic)
                     .thenCompose(target -> write(payer, step.deadLetterWriteId(), target, letters))

@@ -211,11 +211,12 @@ public final class SchedulerClient {
         long nextMillis = gateway.nowMillis() + LOAD_REFRESH_MILLIS;
         if (gateway.nowMillis() >= dueMillis && refreshAtMillis.compareAndSet(dueMillis, nextMillis)) {
             var command = SchedulerCommand.newBuilder().setGetLoad(SchedulerCommand.GetLoad.getDefaultInstance());
-            IntStream.range(0, index.partitionCount()).forEach(partition -> coordinators
-                    .as(caller)
-                    .send(index, partition, command.build(), CommandKind.READ, 0, nextMillis)
-                    .thenAccept(
-                            reply -> loads.put(partition, unlessRejected(reply).getLoad())));
+            IntStream.range(0, index.partitionCount())
+                    .forEach(partition -> coordinators
+                            .as(caller)
+                            .send(index, partition, command.build(), CommandKind.READ, 0, nextMillis)
+                            .thenAccept(reply ->
+                                    loads.put(partition, unlessRejected(reply).getLoad())));
         }
     }
 

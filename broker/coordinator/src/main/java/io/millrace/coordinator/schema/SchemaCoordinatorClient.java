@@ -149,12 +149,11 @@ public final class SchemaCoordinatorClient implements SchemaSource {
     /** Sends a command for a caller that may be a standby's copier. The role version of all others is 0. */
     public CompletionStage<SchemaReply> send(
             SchemaCommand command, Owner caller, long roleVersion, long deadlineMillis) {
-        CommandKind kind =
-                switch (command.getTypeCase()) {
-                    case REGISTER -> CommandKind.IDEMPOTENT_WRITE;
-                    case DELETE, ALTER_CONFIG -> CommandKind.WRITE;
-                    default -> CommandKind.READ;
-                };
+        CommandKind kind = switch (command.getTypeCase()) {
+            case REGISTER -> CommandKind.IDEMPOTENT_WRITE;
+            case DELETE, ALTER_CONFIG -> CommandKind.WRITE;
+            default -> CommandKind.READ;
+        };
         var fence = CommonMessages.fence(kind == CommandKind.READ ? 0 : roleVersion);
         Tenant tenant = Tenant.current();
         return findTopic(command.hasRegister() || command.hasAlterConfig(), deadlineMillis)
@@ -191,9 +190,9 @@ public final class SchemaCoordinatorClient implements SchemaSource {
             creation = coordinator
                     .as(Owner.NONE)
                     .ensureTopic(1, TIMEOUT_MILLIS)
-                    .exceptionallyCompose(
-                            thrown -> latestMetadata.apply(TIMEOUT_MILLIS).thenApply(latest -> latest.topic(
-                                            TopicName.SCHEMAS)
+                    .exceptionallyCompose(thrown -> latestMetadata
+                            .apply(TIMEOUT_MILLIS)
+                            .thenApply(latest -> latest.topic(TopicName.SCHEMAS)
                                     .orElseThrow(() -> new CompletionException(ApiException.unwrap(thrown)))))
                     .toCompletableFuture();
         }

@@ -102,8 +102,12 @@ public final class SchemaResolver {
         List<SchemaKey> keys = lookup.pending();
         Executor executor = Tenant.current().on(threads);
         long bytes = heldBytes.getAsLong() + lookup.heldBytes() + (long) SchemaCache.ENTRY_BYTES * keys.size();
-        return waiting.track(bytes, OVERLOADED, () -> share(keys, owner, executor)
-                        .thenApplyAsync(loaded -> run(owner, heldBytes, operation, lookup.complete(loaded)), executor))
+        return waiting.track(
+                        bytes,
+                        OVERLOADED,
+                        () -> share(keys, owner, executor)
+                                .thenApplyAsync(
+                                        loaded -> run(owner, heldBytes, operation, lookup.complete(loaded)), executor))
                 .thenCompose(result -> result)
                 .toCompletableFuture();
     }
@@ -173,7 +177,9 @@ public final class SchemaResolver {
                             return ids.isEmpty()
                                     ? CompletableFuture.completedFuture(found)
                                     : loading.track(
-                                            bytes, OVERLOADED, () -> source.resolve(Set.copyOf(ids.values()), owner)
+                                            bytes,
+                                            OVERLOADED,
+                                            () -> source.resolve(Set.copyOf(ids.values()), owner)
                                                     .thenApplyAsync(texts -> parseInto(found, ids, texts), executor));
                         },
                         executor);

@@ -218,18 +218,20 @@ public final class ShareCoordinatorClient {
         Map<ShareCommand.GroupPartition, Long> found = new ConcurrentHashMap<>();
         List<CompletableFuture<?>> replies = new ArrayList<>();
         Fence fence = Fence.newBuilder().setMetadataIndex(metadataIndex).build();
-        coordinators.topic().ifPresent(topic -> queries.stream()
-                .collect(Collectors.groupingBy(query -> CoordinatorClient.partitionOf(query.getGroup(), topic)))
-                .forEach((partition, own) -> {
-                    ShareCommand.Builder command = ShareCommand.newBuilder();
-                    command.getFindFinishedBuilder().addAllQueries(own);
-                    replies.add(coordinators
-                            .send(topic, partition, command.build(), CommandKind.READ, fence, 0, deadlineMillis)
-                            .thenAccept(reply -> reply.getFinished()
-                                    .getOffsetsMap()
-                                    .forEach((index, offset) -> found.put(own.get(index), offset)))
-                            .toCompletableFuture());
-                }));
+        coordinators
+                .topic()
+                .ifPresent(topic -> queries.stream()
+                        .collect(Collectors.groupingBy(query -> CoordinatorClient.partitionOf(query.getGroup(), topic)))
+                        .forEach((partition, own) -> {
+                            ShareCommand.Builder command = ShareCommand.newBuilder();
+                            command.getFindFinishedBuilder().addAllQueries(own);
+                            replies.add(coordinators
+                                    .send(topic, partition, command.build(), CommandKind.READ, fence, 0, deadlineMillis)
+                                    .thenAccept(reply -> reply.getFinished()
+                                            .getOffsetsMap()
+                                            .forEach((index, offset) -> found.put(own.get(index), offset)))
+                                    .toCompletableFuture());
+                        }));
         return CompletableFuture.allOf(replies.toArray(CompletableFuture<?>[]::new))
                 .handle((done, unavailable) -> found);
     }

@@ -163,14 +163,22 @@ public final class TransactionCoordinatorClient {
                 .setPauseId(pauseId)
                 .setPauseCommitsMillis(durationMillis)
                 .build();
-        return topic(deadlineMillis).thenCompose(topic -> IntStream.range(0, topic.partitionCount())
-                .mapToObj(partition -> coordinators
-                        .send(topic, partition, command, CommandKind.READ, fence, Long.MAX_VALUE, deadlineMillis)
-                        .thenApply(
-                                reply -> expect(TypeCase.COMMIT_VERSION, reply).getCommitVersion()))
-                .reduce((first, second) -> first.thenCombine(
-                        second, (some, more) -> some.isEmpty() || more.isEmpty() ? "" : some + " " + more))
-                .orElseThrow());
+        return topic(deadlineMillis)
+                .thenCompose(topic -> IntStream.range(0, topic.partitionCount())
+                        .mapToObj(partition -> coordinators
+                                .send(
+                                        topic,
+                                        partition,
+                                        command,
+                                        CommandKind.READ,
+                                        fence,
+                                        Long.MAX_VALUE,
+                                        deadlineMillis)
+                                .thenApply(reply ->
+                                        expect(TypeCase.COMMIT_VERSION, reply).getCommitVersion()))
+                        .reduce((first, second) -> first.thenCombine(
+                                second, (some, more) -> some.isEmpty() || more.isEmpty() ? "" : some + " " + more))
+                        .orElseThrow());
     }
 
     /**
@@ -182,22 +190,30 @@ public final class TransactionCoordinatorClient {
     public CompletionStage<Optional<TransactionLinks>> linksSince(
             String pauseId, Fence fence, String version, long deadlineMillis) {
         List<String> versions = List.of(version.split(" ", -1));
-        return topic(deadlineMillis).thenCompose(topic -> IntStream.range(0, topic.partitionCount())
-                .mapToObj(partition -> {
-                    var command = command("")
-                            .setPauseId(pauseId)
-                            .setPauseCommitsMillis(0)
-                            .setLinksSince(partition < versions.size() ? versions.get(partition) : "")
-                            .build();
-                    return coordinators
-                            .send(topic, partition, command, CommandKind.READ, fence, Long.MAX_VALUE, deadlineMillis)
-                            .thenApply(TransactionCoordinatorClient::linksOf);
-                })
-                .reduce((first, second) -> first.thenCombine(
-                        second,
-                        (some, more) -> some.flatMap(known ->
-                                more.map(it -> known.toBuilder().mergeFrom(it).build()))))
-                .orElseThrow());
+        return topic(deadlineMillis)
+                .thenCompose(topic -> IntStream.range(0, topic.partitionCount())
+                        .mapToObj(partition -> {
+                            var command = command("")
+                                    .setPauseId(pauseId)
+                                    .setPauseCommitsMillis(0)
+                                    .setLinksSince(partition < versions.size() ? versions.get(partition) : "")
+                                    .build();
+                            return coordinators
+                                    .send(
+                                            topic,
+                                            partition,
+                                            command,
+                                            CommandKind.READ,
+                                            fence,
+                                            Long.MAX_VALUE,
+                                            deadlineMillis)
+                                    .thenApply(TransactionCoordinatorClient::linksOf);
+                        })
+                        .reduce((first, second) -> first.thenCombine(
+                                second,
+                                (some, more) -> some.flatMap(known -> more.map(
+                                        it -> known.toBuilder().mergeFrom(it).build()))))
+                        .orElseThrow());
     }
 
     private static Optional<TransactionLinks> linksOf(TransactionReply reply) {
@@ -290,14 +306,18 @@ public final class TransactionCoordinatorClient {
     CompletionStage<List<Participation.Status>> statusesOf(List<Participation> participations, long deadlineMillis) {
         var command = TransactionCommand.newBuilder();
         command.getCheckParticipationsBuilder().addAllParticipations(participations);
-        return topic(deadlineMillis).thenCompose(topic -> IntStream.range(0, topic.partitionCount())
-                .mapToObj(partition -> send(topic, partition, command.build(), CommandKind.READ, deadlineMillis)
-                        .thenApply(reply ->
-                                expect(TypeCase.CHECKED, reply).getChecked().getStatusesList()))
-                .reduce((first, second) -> first.thenCombine(second, (some, more) -> IntStream.range(0, some.size())
-                        .mapToObj(i -> Collections.max(List.of(some.get(i), more.get(i))))
-                        .toList()))
-                .orElseThrow());
+        return topic(deadlineMillis)
+                .thenCompose(topic -> IntStream.range(0, topic.partitionCount())
+                        .mapToObj(partition -> send(topic, partition, command.build(), CommandKind.READ, deadlineMillis)
+                                .thenApply(reply -> expect(TypeCase.CHECKED, reply)
+                                        .getChecked()
+                                        .getStatusesList()))
+                        .reduce((first, second) -> first.thenCombine(
+                                second,
+                                (some, more) -> IntStream.range(0, some.size())
+                                        .mapToObj(i -> Collections.max(List.of(some.get(i), more.get(i))))
+                                        .toList()))
+                        .orElseThrow());
     }
 
     /**

@@ -195,9 +195,9 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
         return gateway.send(target, new PartitionRequest.Fetch(offset, bytesMax, 1, 0, ReadMode.LEADER), deadlineMillis)
                 .response()
                 .thenApply(reply -> ((PartitionReply.Fetched) reply).batches())
-                .thenCompose(
-                        slice -> pool.submit(slice.sizeBytes(), () -> CompletableFuture.completedFuture(slice.batches())
-                                .thenAccept(then)));
+                .thenCompose(slice -> pool.submit(
+                        slice.sizeBytes(),
+                        () -> CompletableFuture.completedFuture(slice.batches()).thenAccept(then)));
     }
 
     /** Returns a copy of the cursor's record that does not retain its batch. */
@@ -224,8 +224,9 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
     public CompletionStage<PartitionReply.Offsets> offsets(PartitionKey partition, OptionalLong timestampMillis) {
         return CompletableFuture.completedFuture(partition)
                 .thenCompose(key -> gateway.send(
-                                topics.target(key).orElseThrow(() -> new TopicError.UnknownTopic("id " + key.topicId())
-                                        .asException()),
+                                topics.target(key)
+                                        .orElseThrow(
+                                                () -> new TopicError.UnknownTopic("id " + key.topicId()).asException()),
                                 new PartitionRequest.Offsets(timestampMillis, ReadMode.LEADER),
                                 gateway.nowMillis() + ATTEMPT_TIMEOUT_MILLIS)
                         .response())

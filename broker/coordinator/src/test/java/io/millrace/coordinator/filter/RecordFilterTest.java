@@ -19,8 +19,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(60)
 class RecordFilterTest {
-    private static final String ORDER =
-            """
+    private static final String ORDER = """
             {"amount": 100.5, "id": 9007199254740993, "note": null, "items": [{"sku": "a", "count": 2}]}""";
     private static final String LARGE = "{\"text\": \"%s\", \"time\": \"%s\", \"list\": [%s0]}"
             .formatted("a".repeat(500_000), "0s".repeat(100_000), "0,".repeat(1_000));
@@ -36,10 +35,7 @@ class RecordFilterTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = ';',
-            textBlock =
-                    """
+    @CsvSource(delimiter = ';', textBlock = """
             MATCH;    headers.region == "eu" && json.amount > 100
             NO_MATCH; headers.region in ["us", "ca"]
             MATCH;    headers["trace-id"] == null && json.note == null && key != null
@@ -131,11 +127,7 @@ class RecordFilterTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = ';',
-            quoteCharacter = '"',
-            textBlock =
-                    """
+    @CsvSource(delimiter = ';', quoteCharacter = '"', textBlock = """
             true;  headers.level == 'a';  {};     line 1, column 8: the header or field 'level' is missing
             true;  headers[key] == 'a';   {};     a header or field is missing
             false; int(key) > 5;          {};     a conversion such as int() cannot parse its text
@@ -215,7 +207,8 @@ class RecordFilterTest {
     private static void assertInvalid(String expression, String problem) {
         assertThatThrownBy(() -> RecordFilter.compile(expression))
                 .isInstanceOfSatisfying(
-                        ApiException.class, e -> assertThat(((RequestError.InvalidRequest) e.error()).problem())
+                        ApiException.class,
+                        e -> assertThat(((RequestError.InvalidRequest) e.error()).problem())
                                 .contains(problem));
     }
 }

@@ -187,8 +187,9 @@ class GroupAdmissionTest {
             checkpoint.addAll(machine.snapshot(key.get()));
         }
 
-        assertThat(checkpoint).containsExactlyInAnyOrderElementsOf(log).noneMatch(it -> CODEC.key(it)
-                .isEmpty());
+        assertThat(checkpoint)
+                .containsExactlyInAnyOrderElementsOf(log)
+                .noneMatch(it -> CODEC.key(it).isEmpty());
         assertThat(send(BOB, consumerHeartbeat("a", "m", "", 0)))
                 .extracting("consumerAssigned.current.sessionTimeoutMillis")
                 .isEqualTo(9);

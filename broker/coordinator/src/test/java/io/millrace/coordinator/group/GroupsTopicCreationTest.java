@@ -120,9 +120,11 @@ class GroupsTopicCreationTest {
         CompletableFuture<GroupReply.OffsetsCommitted> commit = commit();
         expectCreation().replyTo().tell(new ControllerReply.Failed(new TopicError.TopicAlreadyExists(TOPIC.name())));
 
-        assertThatThrownBy(commit::join).rootCause().isInstanceOfSatisfying(ApiException.class, e -> assertThat(
-                        e.error())
-                .isInstanceOf(RequestError.CoordinatorUnavailable.class));
+        assertThatThrownBy(commit::join)
+                .rootCause()
+                .isInstanceOfSatisfying(
+                        ApiException.class,
+                        e -> assertThat(e.error()).isInstanceOf(RequestError.CoordinatorUnavailable.class));
     }
 
     @Test

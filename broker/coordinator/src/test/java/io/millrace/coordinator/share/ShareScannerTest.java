@@ -123,8 +123,10 @@ class ShareScannerTest {
         var first = scan(BY_TENANT, 0, List.of());
         var again = scan(BY_TENANT, 0, every(1, 10));
 
-        assertThat(first.messages()).hasSize(10).isEqualTo(again.messages()).allMatch(it -> it.getFairnessKey()
-                .equals("a"));
+        assertThat(first.messages())
+                .hasSize(10)
+                .isEqualTo(again.messages())
+                .allMatch(it -> it.getFairnessKey().equals("a"));
         assertThat(counts).containsEntry(ShareEffect.Outcome.PRIORITY_FAILED, 10L);
     }
 

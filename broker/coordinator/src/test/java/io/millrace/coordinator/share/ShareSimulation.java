@@ -179,12 +179,11 @@ final class ShareSimulation {
         this.bug = bug;
         this.network = new SimulatedNetwork(seed);
         this.ordered = network.chance(0.7) || scenario == Scenario.BLOCKED_KEY;
-        int trackedMax =
-                switch (scenario) {
-                    case PLAIN -> 30;
-                    case LANES, OPERATIONS, POLLS -> network.pick(List.of(30, 80, TRACKED_MAX));
-                    case BLOCKED_KEY, FAILING_TENANTS -> TRACKED_MAX;
-                };
+        int trackedMax = switch (scenario) {
+            case PLAIN -> 30;
+            case LANES, OPERATIONS, POLLS -> network.pick(List.of(30, 80, TRACKED_MAX));
+            case BLOCKED_KEY, FAILING_TENANTS -> TRACKED_MAX;
+        };
         this.coordinator = new SimulatedCoordinator<>(
                 network,
                 new ShareCoordinator(

@@ -99,8 +99,9 @@ class ShareSimulationTest {
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     @Tag("mutants")
     void aPlantedBugIsCaught(ShareSimulation.Bug bug) {
-        assertThatThrownBy(() -> IntStream.range(0, 500).forEach(seed -> new ShareSimulation(seed, bug.scenario, bug)
-                        .run(bug == ShareSimulation.Bug.DOES_NOT_STORE_RESETS)))
+        assertThatThrownBy(() -> IntStream.range(0, 500)
+                        .forEach(seed -> new ShareSimulation(seed, bug.scenario, bug)
+                                .run(bug == ShareSimulation.Bug.DOES_NOT_STORE_RESETS)))
                 .isInstanceOf(ShareSimulation.Violation.class);
     }
 

@@ -113,8 +113,9 @@ class TransactionFormatsTest {
 
     @Test
     void everyStatusHasAPublicState() {
-        assertThat(Status.getDescriptor().getValues()).allSatisfy(status -> assertThat(
-                        TransactionState.getDescriptor().findValueByName("TRANSACTION_STATE_" + status.getName()))
-                .isNotNull());
+        assertThat(Status.getDescriptor().getValues())
+                .allSatisfy(status -> assertThat(TransactionState.getDescriptor()
+                                .findValueByName("TRANSACTION_STATE_" + status.getName()))
+                        .isNotNull());
     }
 }

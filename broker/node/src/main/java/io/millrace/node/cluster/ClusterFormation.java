@@ -238,9 +238,10 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
 
     private Behavior<Command> onProbed(Probed probed) {
         if (checked) {
-            probed.status().ifPresent(peer -> contacts()
-                    .getOrDefault(probed.contact(), OptionalInt.empty())
-                    .ifPresent(id -> logIfForeign(id, peer)));
+            probed.status()
+                    .ifPresent(peer -> contacts()
+                            .getOrDefault(probed.contact(), OptionalInt.empty())
+                            .ifPresent(id -> logIfForeign(id, peer)));
         }
         probesInFlight.remove(probed.contact());
         responses.compute(probed.contact(), (contact, old) -> probed.status().orElse(null));
@@ -267,8 +268,9 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
         return result.getAddresses().stream()
                 .map(target -> new Endpoint(
                         target.getAddress().map(InetAddress::getHostAddress).orElse(target.host()),
-                        target.getPort().map(Integer.class::cast).orElseGet(() -> dns.port()
-                                .orElseThrow())))
+                        target.getPort()
+                                .map(Integer.class::cast)
+                                .orElseGet(() -> dns.port().orElseThrow())))
                 .collect(Collectors.toUnmodifiableSet());
     }
 

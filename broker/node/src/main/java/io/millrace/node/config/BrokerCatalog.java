@@ -46,9 +46,9 @@ public final class BrokerCatalog {
 
     private static final HoconType<Integer> PORT = ints(1, 65_535);
     private static final HoconType<Integer> PORT_OR_ZERO = ints(0, 65_535);
-    private static final HoconType<String> CODEC =
-            HoconType.matching("one of " + CompressionTypes.ANY, name -> CompressionTypes.forName(name)
-                    .isPresent());
+    private static final HoconType<String> CODEC = HoconType.matching(
+            "one of " + CompressionTypes.ANY,
+            name -> CompressionTypes.forName(name).isPresent());
 
     private static final Config REFERENCE = BuiltInDefaults.REFERENCE;
 

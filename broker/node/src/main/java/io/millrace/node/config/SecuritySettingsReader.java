@@ -204,13 +204,12 @@ final class SecuritySettingsReader {
         try {
             URI uri = new URI(text);
             String host = uri.getHost();
-            boolean valid =
-                    switch (String.valueOf(uri.getScheme()).toLowerCase(Locale.ROOT)) {
-                        case "https" -> host != null;
-                        case "http" -> host != null && LOOPBACK.matcher(host).matches();
-                        case "file" -> !uri.isOpaque() && uri.getAuthority() == null;
-                        default -> false;
-                    };
+            boolean valid = switch (String.valueOf(uri.getScheme()).toLowerCase(Locale.ROOT)) {
+                case "https" -> host != null;
+                case "http" -> host != null && LOOPBACK.matcher(host).matches();
+                case "file" -> !uri.isOpaque() && uri.getAuthority() == null;
+                default -> false;
+            };
             return valid && uri.getUserInfo() == null ? Optional.of(uri) : Optional.empty();
         } catch (URISyntaxException e) {
             return Optional.empty();

@@ -190,10 +190,11 @@ final class EffectRunner implements LifecycleCore.Probes {
         ReplicaId id = run.address.id;
         Executor executor = run.summary().isPresent() ? summaryWrites : Runnable::run;
         executor.execute(() -> {
-            Optional<ReplicaSummary> stored = run.summary().filter(summary -> resources
-                    .openLogs()
-                    .boundOf(id)
-                    .setSummary(summary.raft().last(), summary.toBytes()));
+            Optional<ReplicaSummary> stored = run.summary()
+                    .filter(summary -> resources
+                            .openLogs()
+                            .boundOf(id)
+                            .setSummary(summary.raft().last(), summary.toBytes()));
             manager.tell(new ReplicaManager.Occurred(new LifecycleEvent.Stopped(id, stored)));
         });
     }

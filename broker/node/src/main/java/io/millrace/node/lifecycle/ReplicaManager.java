@@ -246,9 +246,11 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
         step(new LifecycleEvent.CleanupTime(check.clusterMillis()));
         Set<String> incomplete = services.incompleteJournals();
         if (!incomplete.isEmpty()) {
-            registry.addresses.values().forEach(address -> address.summaryIfPassive()
-                    .filter(summary -> incomplete.contains(address.id.persistenceId()))
-                    .ifPresent(summary -> registry.reportDamage(address.id, summary, Optional.empty())));
+            registry.addresses
+                    .values()
+                    .forEach(address -> address.summaryIfPassive()
+                            .filter(summary -> incomplete.contains(address.id.persistenceId()))
+                            .ifPresent(summary -> registry.reportDamage(address.id, summary, Optional.empty())));
         }
     }
 

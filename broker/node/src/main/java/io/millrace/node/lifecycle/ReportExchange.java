@@ -88,8 +88,9 @@ final class ReportExchange {
         }
         Fitness before = peer.status.fitness();
         peer.status = batch.status();
-        batch.reports().forEach((id, report) -> Optional.ofNullable(context.replicas.get(id))
-                .ifPresent(replica -> replica.onReport(broker, report, batch.response() ? batch.round() : 0)));
+        batch.reports()
+                .forEach((id, report) -> Optional.ofNullable(context.replicas.get(id))
+                        .ifPresent(replica -> replica.onReport(broker, report, batch.response() ? batch.round() : 0)));
         if (peer.status.fitness() != before) {
             forEachSharedWith(broker, ReplicaLifecycle::advance);
         }

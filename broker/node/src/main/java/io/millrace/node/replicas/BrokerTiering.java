@@ -250,9 +250,12 @@ public final class BrokerTiering implements AutoCloseable {
         }
 
         boolean isInUse = hasTieredTopics();
-        checking.startIfDue(monotonicMillis, CHECK_INTERVAL_MILLIS, () -> storage()
-                .inBackground(
-                        () -> check.run(clusterId.get(), metadata.brokers().keySet(), liveBrokers, isInUse)));
+        checking.startIfDue(
+                monotonicMillis,
+                CHECK_INTERVAL_MILLIS,
+                () -> storage()
+                        .inBackground(() ->
+                                check.run(clusterId.get(), metadata.brokers().keySet(), liveBrokers, isInUse)));
         if (metadata.controllerId().equals(OptionalInt.of(settings.brokerId()))) {
             // Repeat the collection for a short time after a topic is deleted. One of its leaders may still have an
             // upload in flight, whose object appears only after the first collection has listed the directory.

@@ -41,8 +41,10 @@ public final class ProducerMemoryMonitor extends AbstractBehavior<ProducerMemory
      */
     @SerialName("producer-memory.share")
     record BrokerShare(
-            int brokerId, long bytes, @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable Map<String, Long> byOwner)
-            implements Command, JacksonSerializable {
+            int brokerId,
+            long bytes,
+
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable Map<String, Long> byOwner) implements Command, JacksonSerializable {
         static BrokerShare of(int brokerId, Map<String, Long> shares) {
             Map<String, Long> byOwner = new HashMap<>(shares);
             byOwner.remove("");

@@ -30,14 +30,15 @@ public record ActiveReassignment(
     public static List<ActiveReassignment> all(ClusterMetadata metadata, LeaderView leaders) {
         List<ActiveReassignment> all = new ArrayList<>();
         for (TopicMetadata topic : metadata.topics().values()) {
-            topic.reassignments().forEach((partition, known) -> known.target()
-                    .ifPresent(target -> all.add(new ActiveReassignment(
-                            topic.name(),
-                            partition,
-                            topic.replicas(partition),
-                            target,
-                            known.cause(),
-                            blockedReason(topic, partition, leaders)))));
+            topic.reassignments()
+                    .forEach((partition, known) -> known.target()
+                            .ifPresent(target -> all.add(new ActiveReassignment(
+                                    topic.name(),
+                                    partition,
+                                    topic.replicas(partition),
+                                    target,
+                                    known.cause(),
+                                    blockedReason(topic, partition, leaders)))));
         }
         return all;
     }

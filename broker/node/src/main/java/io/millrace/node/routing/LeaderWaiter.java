@@ -38,8 +38,9 @@ public final class LeaderWaiter {
             ActorRef<LeaderDirectory.Command> directory,
             Duration timeout,
             CompletableFuture<Boolean> done) {
-        BooleanSupplier led =
-                new AllPartitionsLed(partitions, partition -> view.leaderOf(new PartitionKey(topicId, partition))
+        BooleanSupplier led = new AllPartitionsLed(
+                partitions,
+                partition -> view.leaderOf(new PartitionKey(topicId, partition))
                         .map(Leader::readyRef)
                         .isPresent());
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {

@@ -23,14 +23,26 @@ import org.jspecify.annotations.Nullable;
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 record DirectoryMetadata(
-        @JsonProperty(value = "formatVersion", required = true) int formatVersion,
+        @JsonProperty(value = "formatVersion", required = true)
+        int formatVersion,
+
         @JsonProperty(value = "brokerId", required = true) int brokerId,
-        @JsonProperty(value = "directoryId", required = true) String directoryId,
-        @JsonProperty(value = "clusterName", required = true) String clusterName,
-        @JsonProperty(value = "configuredVoters", required = true) Set<Integer> configuredVoters,
+
+        @JsonProperty(value = "directoryId", required = true)
+        String directoryId,
+
+        @JsonProperty(value = "clusterName", required = true)
+        String clusterName,
+
+        @JsonProperty(value = "configuredVoters", required = true)
+        Set<Integer> configuredVoters,
+
         @JsonProperty("cluster") @Nullable ClusterRecord cluster,
         @JsonProperty("registeredAt") @Nullable Long registeredAt,
-        @JsonProperty("secured") @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean secured,
+
+        @JsonProperty("secured") @JsonInclude(JsonInclude.Include.NON_DEFAULT)
+        boolean secured,
+
         @JsonProperty("featureLevel") int featureLevel) {
     static final int FORMAT_VERSION = 6;
 

@@ -44,10 +44,7 @@ class ListenerSettingsTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             a.port = 9092                                       | millrace.client.port already uses
             a.port = 70, b.port = 70                            | millrace.listeners.a.port already uses
             a.host = localhost                                  | a.port is required

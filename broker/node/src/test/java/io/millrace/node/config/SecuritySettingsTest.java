@@ -37,10 +37,7 @@ class SecuritySettingsTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     tls.key        | ''                                         | tls.key is empty
                     tls.key        | -----BEGIN PRIVATE KEY-----hunter2         | contains PEM text
                     super-users    | ''                                         | has no super user

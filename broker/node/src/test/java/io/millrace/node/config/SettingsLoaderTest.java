@@ -152,9 +152,7 @@ class SettingsLoaderTest {
 
     @Test
     void laterSourcesOverrideEarlierOnes(@TempDir Path directory) throws IOException {
-        Path file = write(
-                directory,
-                """
+        Path file = write(directory, """
                 millrace {
                   cluster.port = 1001, client.port = 1002, http.port = 1003
                   raft.heartbeat-interval = 50 ms
@@ -203,9 +201,7 @@ class SettingsLoaderTest {
 
     @Test
     void allErrorsAreReportedTogetherWithOrigins(@TempDir Path directory) throws IOException {
-        Path file = write(
-                directory,
-                """
+        Path file = write(directory, """
                 millrace {
                   broker-id = -3
                   cluster { prot = 5, metadata-voters = [1, 2] }
@@ -216,13 +212,15 @@ class SettingsLoaderTest {
                 problems(Optional.of(file), Map.of("MILLRACE_CLIENT_PORT", "70000"), Map.of("millrace.data-dir", ""));
 
         assertThat(problems).hasSize(6);
-        assertThat(problems).anySatisfy(p -> assertThat(p)
-                .contains("millrace.cluster.prot", "did you mean millrace.cluster.port?", "test.conf: 3"));
+        assertThat(problems)
+                .anySatisfy(p -> assertThat(p)
+                        .contains("millrace.cluster.prot", "did you mean millrace.cluster.port?", "test.conf: 3"));
         assertThat(problems).anySatisfy(p -> assertThat(p).contains("millrace.broker-id", "-3", "test.conf: 2"));
         assertThat(problems).anySatisfy(p -> assertThat(p).contains("metadata-voters", "1, 3 or 5"));
         assertThat(problems).anySatisfy(p -> assertThat(p).contains("millrace.segment-size", "cannot be read"));
-        assertThat(problems).anySatisfy(p -> assertThat(p)
-                .contains("millrace.client.port", "70000", "environment variable MILLRACE_CLIENT_PORT"));
+        assertThat(problems)
+                .anySatisfy(p -> assertThat(p)
+                        .contains("millrace.client.port", "70000", "environment variable MILLRACE_CLIENT_PORT"));
         assertThat(problems).anySatisfy(p -> assertThat(p).contains("millrace.data-dir", "-Dmillrace.data-dir"));
     }
 

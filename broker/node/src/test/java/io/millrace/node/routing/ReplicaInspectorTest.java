@@ -120,8 +120,9 @@ class ReplicaInspectorTest {
 
         TIME.timePasses(TIMEOUT);
 
-        assertThat(result.join()).hasSize(3 * many).allSatisfy((replica, status) -> assertThat(status.isPresent())
-                .isEqualTo(replica.brokerId() == 1));
+        assertThat(result.join())
+                .hasSize(3 * many)
+                .allSatisfy((replica, status) -> assertThat(status.isPresent()).isEqualTo(replica.brokerId() == 1));
     }
 
     @Test

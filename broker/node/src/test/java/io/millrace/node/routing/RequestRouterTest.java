@@ -386,8 +386,9 @@ class RequestRouterTest {
         f.replyTo().tell(new PartitionReply.OffsetOutOfRange(f.requestId(), 1, 9));
 
         assertThat(awaitError(overloaded))
-                .isInstanceOfSatisfying(RequestError.Overloaded.class, o -> assertThat(o.limitBytes())
-                        .isEqualTo(99));
+                .isInstanceOfSatisfying(
+                        RequestError.Overloaded.class,
+                        o -> assertThat(o.limitBytes()).isEqualTo(99));
         assertThat(awaitError(full)).isEqualTo(new PartitionError.DiskFull("orders", 0));
         assertThat(awaitError(few)).isEqualTo(new PartitionError.NotEnoughReplicas("orders", 0, 1, 2));
         assertThat(awaitError(unknown)).isInstanceOf(RequestError.OutcomeUnknown.class);

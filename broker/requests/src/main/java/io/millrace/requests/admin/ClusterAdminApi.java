@@ -204,8 +204,11 @@ public final class ClusterAdminApi {
     /** Allows a draining broker to hold replicas again. Fails with {@code UNKNOWN_BROKER}. */
     public CompletionStage<UndrainBrokerResponse> undrainBroker(UndrainBrokerRequest request, RequestContext context) {
         return alterCluster(
-                context, "undrain-broker", Map.of("brokerId", request.getBrokerId()), false, () -> controllerFor(
-                                context, Operation.ALTER)
+                context,
+                "undrain-broker",
+                Map.of("brokerId", request.getBrokerId()),
+                false,
+                () -> controllerFor(context, Operation.ALTER)
                         .setState(request.getBrokerId(), BrokerState.ACTIVE, false, timeout(context))
                         .thenApply(done -> UndrainBrokerResponse.getDefaultInstance()));
     }
@@ -217,8 +220,11 @@ public final class ClusterAdminApi {
     public CompletionStage<UnregisterBrokerResponse> unregisterBroker(
             UnregisterBrokerRequest request, RequestContext context) {
         return alterCluster(
-                context, "unregister-broker", Map.of("brokerId", request.getBrokerId()), false, () -> controllerFor(
-                                context, Operation.ALTER)
+                context,
+                "unregister-broker",
+                Map.of("brokerId", request.getBrokerId()),
+                false,
+                () -> controllerFor(context, Operation.ALTER)
                         .unregister(request.getBrokerId(), timeout(context))
                         .thenApply(done -> UnregisterBrokerResponse.getDefaultInstance()));
     }
@@ -284,10 +290,11 @@ public final class ClusterAdminApi {
         ClusterMetadata known = topics.metadata();
         DescribeFeaturesResponse.Builder response =
                 DescribeFeaturesResponse.newBuilder().setFeatureLevel(known.featureLevel());
-        known.brokers().forEach((id, broker) -> response.addBrokersBuilder()
-                .setBrokerId(id)
-                .setLevelMin(broker.featureLevels().min())
-                .setLevelMax(broker.featureLevels().max()));
+        known.brokers()
+                .forEach((id, broker) -> response.addBrokersBuilder()
+                        .setBrokerId(id)
+                        .setLevelMin(broker.featureLevels().min())
+                        .setLevelMax(broker.featureLevels().max()));
         return CompletableFuture.completedFuture(response.build());
     }
 
@@ -298,11 +305,16 @@ public final class ClusterAdminApi {
     public CompletionStage<UpgradeFeaturesResponse> upgradeFeatures(
             UpgradeFeaturesRequest request, RequestContext context) {
         int level = request.getFeatureLevel();
-        return alterCluster(context, "upgrade-features", Map.of("featureLevel", level), false, () -> controllerFor(
-                        context, Operation.ALTER)
-                .upgradeFeatures(level, timeout(context))
-                .thenApply(changed ->
-                        UpgradeFeaturesResponse.newBuilder().setChanged(changed).build()));
+        return alterCluster(
+                context,
+                "upgrade-features",
+                Map.of("featureLevel", level),
+                false,
+                () -> controllerFor(context, Operation.ALTER)
+                        .upgradeFeatures(level, timeout(context))
+                        .thenApply(changed -> UpgradeFeaturesResponse.newBuilder()
+                                .setChanged(changed)
+                                .build()));
     }
 
     /** Lists the members of the metadata quorum with their roles, and the configured size of the quorum. */
@@ -310,10 +322,12 @@ public final class ClusterAdminApi {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         ClusterMetadata known = topics.metadata();
         ListVotersResponse.Builder response = ListVotersResponse.newBuilder();
-        known.quorum().roles().forEach((broker, role) -> response.addMembersBuilder()
-                .setBrokerId(broker)
-                .setRole(QuorumMember.Role.valueOf(role.name()))
-                .setAlive(alive.test(broker)));
+        known.quorum()
+                .roles()
+                .forEach((broker, role) -> response.addMembersBuilder()
+                        .setBrokerId(broker)
+                        .setRole(QuorumMember.Role.valueOf(role.name()))
+                        .setAlive(alive.test(broker)));
         return CompletableFuture.completedFuture(
                 response.setQuorumSize(settings.get().reassignments().quorumSize())
                         .build());

@@ -121,10 +121,11 @@ public final class ClusterApi {
                 .setCount(group.count())
                 .setSinceMillis(group.since().toEpochMilli())
                 .setRemedy(group.remedy());
-        group.affected().forEach(one -> problem.addAffectedBuilder()
-                .setSubject(one.subject())
-                .setDetail(one.detail())
-                .setSinceMillis(one.since().toEpochMilli()));
+        group.affected()
+                .forEach(one -> problem.addAffectedBuilder()
+                        .setSubject(one.subject())
+                        .setDetail(one.detail())
+                        .setSinceMillis(one.since().toEpochMilli()));
         return problem.build();
     }
 }

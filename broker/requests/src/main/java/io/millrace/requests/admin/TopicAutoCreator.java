@@ -61,9 +61,11 @@ final class TopicAutoCreator {
         }
         try {
             var unused = access.audited(
-                            context, resource, "create-topic", Map.of("automatic", true), () -> create.apply(
-                                            topic, context)
-                                    .thenApply(created -> true))
+                            context,
+                            resource,
+                            "create-topic",
+                            Map.of("automatic", true),
+                            () -> create.apply(topic, context).thenApply(created -> true))
                     .whenComplete((created, thrown) -> finish(topic, attempt, thrown));
         } catch (RuntimeException e) {
             finish(topic, attempt, e);

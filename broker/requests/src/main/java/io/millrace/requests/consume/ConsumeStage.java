@@ -149,8 +149,10 @@ final class ConsumeStage extends GraphStage<FlowShape<ConsumeRequest, ConsumeRes
                             + StateAllowance.heapBytesOf(subscription.getTopicsList());
                     allowance.resize(fixedBytes);
                     session = new ConsumeSession(
-                            ConsumeOptions.of(subscription), this, ConsumeStage::nowMillis, () -> UUID.randomUUID()
-                                    .toString());
+                            ConsumeOptions.of(subscription),
+                            this,
+                            ConsumeStage::nowMillis,
+                            () -> UUID.randomUUID().toString());
                 } else if (session != null && request.hasCommit()) {
                     session.onCommit(request.getCommit());
                 } else {

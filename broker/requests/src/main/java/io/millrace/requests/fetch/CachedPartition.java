@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class CachedPartition {
     /** The result of authorizing and routing a partition. The leader is null unless the client reads from it here. */
-    record Route(ReplicaSelector.Selection selection, @Nullable LoadMeter leader) {
+    record Route(
+            ReplicaSelector.Selection selection, @Nullable LoadMeter leader) {
         /** Returns null if the replica must be asked. */
         PublishedOffsets.@Nullable Offsets offsets() {
             PublishedOffsets.Offsets offsets =

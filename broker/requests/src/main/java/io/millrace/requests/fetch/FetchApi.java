@@ -341,8 +341,9 @@ public final class FetchApi {
         Map<String, ApiError> denied = access.deniedTopics(
                 caller,
                 Operation.READ,
-                outcomes.stream().filter(outcome -> outcome.fetched() != null).map(outcome -> outcome.spec()
-                        .topic()));
+                outcomes.stream()
+                        .filter(outcome -> outcome.fetched() != null)
+                        .map(outcome -> outcome.spec().topic()));
         return outcomes.stream()
                 .map(outcome -> denied.containsKey(outcome.spec().topic())
                         ? new MultiPartitionFetch.Outcome(
@@ -487,8 +488,9 @@ public final class FetchApi {
                 .setEarliest(offsets.logStartOffset())
                 .setLatest(offsets.highWatermark())
                 .setLastStableOffset(offsets.lastStableOffset());
-        offsets.atTimestamp().ifPresent(found -> response.setOffsetAtTimestamp(found.offset())
-                .setTimestampMillis(found.timestampMillis()));
+        offsets.atTimestamp()
+                .ifPresent(found ->
+                        response.setOffsetAtTimestamp(found.offset()).setTimestampMillis(found.timestampMillis()));
         return response.build();
     }
 

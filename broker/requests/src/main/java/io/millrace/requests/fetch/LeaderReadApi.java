@@ -121,7 +121,11 @@ public final class LeaderReadApi {
      *
      * @param leaderEpoch the epoch in which the record was written, or the current one for the end of the log
      */
-    public record Found(long offset, long timestampMillis, int leaderEpoch, @Nullable ApiError error) {
+    public record Found(
+            long offset,
+            long timestampMillis,
+            int leaderEpoch,
+            @Nullable ApiError error) {
         static final Found NONE = new Found(-1, -1, -1, null);
     }
 
@@ -196,12 +200,12 @@ public final class LeaderReadApi {
                 memory,
                 waitUntil,
                 now + timeoutMillis);
-        return memory.releaseOnFailure(
-                () -> new ThrottledRead<>(context, fetch, limits, heapBytes, now + timeoutMillis / 2)
-                        .start()
-                        .whenComplete((fetched, thrown) -> context.onFetchCompleted())
-                        .thenApply(fetched ->
-                                new OutboundResponse<>(reauthorized(fetched, context.caller()), memory::release)));
+        return memory.releaseOnFailure(() -> new ThrottledRead<>(
+                        context, fetch, limits, heapBytes, now + timeoutMillis / 2)
+                .start()
+                .whenComplete((fetched, thrown) -> context.onFetchCompleted())
+                .thenApply(
+                        fetched -> new OutboundResponse<>(reauthorized(fetched, context.caller()), memory::release)));
     }
 
     /** Returns how long the caller's next fetch would have to wait for its quota, in milliseconds. */
@@ -273,9 +277,10 @@ public final class LeaderReadApi {
 
     /** Looks up offsets in any number of partitions. Requires {@code DESCRIBE} on each topic. */
     public CompletionStage<List<Found>> findOffsets(List<Lookup> lookups, RequestContext caller, ReadContext context) {
-        Map<String, ApiError> denied =
-                access.deniedTopics(caller, Operation.DESCRIBE, lookups.stream().map(lookup -> lookup.source()
-                        .topic()));
+        Map<String, ApiError> denied = access.deniedTopics(
+                caller,
+                Operation.DESCRIBE,
+                lookups.stream().map(lookup -> lookup.source().topic()));
         long deadline = context.nowMillis() + timeouts.timeoutMillis(caller);
         ReadWindow window = new ReadWindow(0);
         List<CompletableFuture<Found>> results = lookups.stream()

@@ -52,7 +52,10 @@ final class MultiPartitionFetch {
     record PendingFetch(CompletionStage<PartitionReply> response, Runnable cancel) {}
 
     /** The result for one partition, which is either data or an error. */
-    record Outcome(FetchSpec spec, PartitionReply.@Nullable Fetched fetched, @Nullable ApiError error) {}
+    record Outcome(
+            FetchSpec spec,
+            PartitionReply.@Nullable Fetched fetched,
+            @Nullable ApiError error) {}
 
     /**
      * One partition to fetch.

@@ -287,12 +287,11 @@ public final class ClassicGroupApi {
     }
 
     private static ClassicGroupMetadata asClassic(GroupReply.Described group) {
-        ClassicGroupMetadata.Phase phase =
-                switch (AssignmentState.of(group.getState())) {
-                    case EMPTY -> ClassicGroupMetadata.Phase.EMPTY;
-                    case REBALANCING -> ClassicGroupMetadata.Phase.COMPLETING_REBALANCE;
-                    case STABLE -> ClassicGroupMetadata.Phase.STABLE;
-                };
+        ClassicGroupMetadata.Phase phase = switch (AssignmentState.of(group.getState())) {
+            case EMPTY -> ClassicGroupMetadata.Phase.EMPTY;
+            case REBALANCING -> ClassicGroupMetadata.Phase.COMPLETING_REBALANCE;
+            case STABLE -> ClassicGroupMetadata.Phase.STABLE;
+        };
         ClassicGroupMetadata.Builder classic = ClassicGroupMetadata.newBuilder()
                 .setGeneration((int) group.getEpoch())
                 .setPhase(phase)

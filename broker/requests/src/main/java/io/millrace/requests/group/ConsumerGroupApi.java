@@ -145,9 +145,10 @@ public final class ConsumerGroupApi {
                 .setInstanceId(request.instanceId());
         request.rack().ifPresent(heartbeat::setRack);
         request.rebalanceTimeoutMillis().ifPresent(millis -> heartbeat.setRebalanceTimeoutMillis(Math.max(0, millis)));
-        request.topics().ifPresent(topics -> heartbeat
-                .getTopicsBuilder()
-                .addAllNames(new TreeSet<>(GroupRequestValidator.subscribable(topics))));
+        request.topics()
+                .ifPresent(topics -> heartbeat
+                        .getTopicsBuilder()
+                        .addAllNames(new TreeSet<>(GroupRequestValidator.subscribable(topics))));
         request.pattern().ifPresent(heartbeat::setPattern);
         request.assignor()
                 .ifPresent(name -> heartbeat.setAssignor(name.equals(UNIFORM) ? AssignorRegistry.STICKY : name));

@@ -299,13 +299,14 @@ public final class InspectionApi {
         TopicMetadata topic = sources.topics().topic(request.getTopic());
         int partition =
                 sources.topics().partition(topic, request.getPartition()).partition();
-        return inspect(replicasOf(topic, partition).toList()).thenApply(statuses -> InspectionConversions.raftGroup(
-                        statuses)
-                .setTopic(topic.name())
-                .setTopicId(topic.id())
-                .setPartition(partition)
-                .putAllSettings(TopicSettings.of(topic.effectiveSettings()).toMap())
-                .build());
+        return inspect(replicasOf(topic, partition).toList())
+                .thenApply(statuses -> InspectionConversions.raftGroup(statuses)
+                        .setTopic(topic.name())
+                        .setTopicId(topic.id())
+                        .setPartition(partition)
+                        .putAllSettings(
+                                TopicSettings.of(topic.effectiveSettings()).toMap())
+                        .build());
     }
 
     /** Returns all settings of a topic, with the permissions and errors of {@link AdminApi#describeTopicSettings}. */

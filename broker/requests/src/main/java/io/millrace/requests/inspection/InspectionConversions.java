@@ -54,10 +54,12 @@ final class InspectionConversions {
                 .setProduceBytes(status.traffic().produceBytes())
                 .setFetchRecords(status.traffic().fetchRecords())
                 .setFetchBytes(status.traffic().fetchBytes());
-        status.lags().stream().filter(visibleLags).forEach(lag -> report.addLagsBuilder()
-                .setGroup(lag.group())
-                .setTopic(lag.topic())
-                .setRecords(lag.records()));
+        status.lags().stream()
+                .filter(visibleLags)
+                .forEach(lag -> report.addLagsBuilder()
+                        .setGroup(lag.group())
+                        .setTopic(lag.topic())
+                        .setRecords(lag.records()));
         return report.build();
     }
 
@@ -117,11 +119,13 @@ final class InspectionConversions {
         description.since().ifPresent(since -> status.setSince(since.toString()));
         if (withFreeText) {
             status.setLeaderBalance(description.leaderBalance()).setReplicaBalance(description.replicaBalance());
-            description.decisions().forEach(decision -> status.addDecisionsBuilder()
-                    .setAt(decision.at().toString())
-                    .setEpoch(decision.epoch())
-                    .setRequest(decision.request())
-                    .setOutcome(decision.outcome()));
+            description
+                    .decisions()
+                    .forEach(decision -> status.addDecisionsBuilder()
+                            .setAt(decision.at().toString())
+                            .setEpoch(decision.epoch())
+                            .setRequest(decision.request())
+                            .setOutcome(decision.outcome()));
         }
         return status.build();
     }

@@ -45,7 +45,8 @@ public final class MetadataApi {
     private static final int OPENED_PARTITIONS_MAX = 128;
 
     /** A registered broker and its address on the caller's listener. */
-    public record Node(int id, String host, int port, @Nullable String rack, boolean alive) {}
+    public record Node(
+            int id, String host, int port, @Nullable String rack, boolean alive) {}
 
     /**
      * The cluster.
@@ -92,9 +93,14 @@ public final class MetadataApi {
         ClusterMetadata known = topics.metadata();
         Set<Integer> live = liveBrokers(known);
         List<Node> brokers = new ArrayList<>();
-        known.brokers().forEach((id, broker) -> broker.endpoint(caller.listener())
-                .ifPresent(address -> brokers.add(new Node(
-                        id, address.host(), address.port(), broker.rack().orElse(null), live.contains(id)))));
+        known.brokers()
+                .forEach((id, broker) -> broker.endpoint(caller.listener())
+                        .ifPresent(address -> brokers.add(new Node(
+                                id,
+                                address.host(),
+                                address.port(),
+                                broker.rack().orElse(null),
+                                live.contains(id)))));
         int controller = known.controllerId().stream()
                 .filter(id -> alive.test(id) && leaders.endpoint(id, caller).isPresent())
                 .findFirst()

@@ -194,8 +194,10 @@ public final class BrokerGauges {
                 "millrace.topics",
                 "Topics in the cluster, including internal topics.",
                 () -> sources.metadata().current().topics().size());
-        gauge("millrace.leaders", "Partitions that this broker leads and that accept requests.", () -> sources.leaders()
-                .ledBy(sources.brokerId()));
+        gauge(
+                "millrace.leaders",
+                "Partitions that this broker leads and that accept requests.",
+                () -> sources.leaders().ledBy(sources.brokerId()));
         gauge(
                 "millrace.replicas",
                 "Replicas on this broker with an open log, including the metadata replica.",
@@ -262,8 +264,10 @@ public final class BrokerGauges {
                 "millrace.disk.free.bytes",
                 "Space available to the broker on the disk of the data directory, in bytes.",
                 () -> sources.disk().state().freeBytes());
-        gauge("millrace.disk.reserve.bytes", "The setting millrace.disk-reserve, in bytes.", () -> sources.diskReserve()
-                .bytes());
+        gauge(
+                "millrace.disk.reserve.bytes",
+                "The setting millrace.disk-reserve, in bytes.",
+                () -> sources.diskReserve().bytes());
         for (DiskSpace space : DiskSpace.values()) {
             gauge(
                     "millrace.disk.space",

@@ -12,12 +12,14 @@ import java.util.stream.LongStream;
 /** The metrics of a broker's tiered storage. */
 record TieringMeters(MeterRegistry registry, BrokerTiering tiering) {
     void register() {
-        Gauge.builder("millrace.remote.bytes", () -> each(RemoteStatus::remoteBytes)
-                        .sum())
+        Gauge.builder(
+                        "millrace.remote.bytes",
+                        () -> each(RemoteStatus::remoteBytes).sum())
                 .description("Size of the remote logs of the partitions that this broker leads.")
                 .register(registry);
-        Gauge.builder("millrace.remote.pending.bytes", () -> each(RemoteStatus::pendingBytes)
-                        .sum())
+        Gauge.builder(
+                        "millrace.remote.pending.bytes",
+                        () -> each(RemoteStatus::pendingBytes).sum())
                 .description("Estimated bytes that wait for their upload, in the partitions that this broker leads.")
                 .register(registry);
         Gauge.builder(
@@ -25,8 +27,9 @@ record TieringMeters(MeterRegistry registry, BrokerTiering tiering) {
                         () -> each(RemoteStatus::lagMillis).max().orElse(0) / 1_000.0)
                 .description("Longest wait of a record for its upload. Up to remote.upload.interval.ms is normal.")
                 .register(registry);
-        Gauge.builder("millrace.remote.partitions.failing", () -> each(status -> status.problem() == null ? 0 : 1)
-                        .sum())
+        Gauge.builder(
+                        "millrace.remote.partitions.failing",
+                        () -> each(status -> status.problem() == null ? 0 : 1).sum())
                 .description("Partitions led by this broker whose latest update of the remote log has failed.")
                 .register(registry);
         counter("millrace.remote.requests", "Requests to the object store.", BrokerTiering::requests);

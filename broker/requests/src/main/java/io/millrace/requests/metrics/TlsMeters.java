@@ -16,9 +16,11 @@ public final class TlsMeters {
     }
 
     public void registerExpiry(String file, Supplier<Optional<Instant>> expiry) {
-        Gauge.builder("millrace.tls.expiry.timestamp.seconds", () -> expiry.get()
-                        .map(time -> (double) time.getEpochSecond())
-                        .orElse(Double.NaN))
+        Gauge.builder(
+                        "millrace.tls.expiry.timestamp.seconds",
+                        () -> expiry.get()
+                                .map(time -> (double) time.getEpochSecond())
+                                .orElse(Double.NaN))
                 .description(
                         "The Unix time at which the first certificate of each TLS file expires. NaN without security.")
                 .tag("file", file)

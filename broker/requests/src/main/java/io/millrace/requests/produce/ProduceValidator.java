@@ -410,9 +410,15 @@ public final class ProduceValidator {
                 messages,
                 options,
                 batch -> checkTransaction(batch, request, options.transactional()));
-        return buildResult(settings, target, request, messages, options.schemas(), valid.plainBytes(), () -> compressed(
-                        valid.batches(), settings, options)
-                .orElseGet(() -> concatenated(batches, valid.batches())));
+        return buildResult(
+                settings,
+                target,
+                request,
+                messages,
+                options.schemas(),
+                valid.plainBytes(),
+                () -> compressed(valid.batches(), settings, options)
+                        .orElseGet(() -> concatenated(batches, valid.batches())));
     }
 
     /** Applies the topic's codec. Returns empty if the batches are stored as they were sent. */

@@ -30,8 +30,9 @@ public final class ProducerIdApi {
     public CompletionStage<InitProducerResponse> initProducer(InitProducerRequest request, RequestContext context) {
         access.require(context, Operation.IDEMPOTENT_WRITE, Resource.CLUSTER);
         topics.metadata(); // throws if this broker is not ready
-        return producerIds.next().thenApply(id -> InitProducerResponse.newBuilder()
-                .setProducerId(id)
-                .build());
+        return producerIds
+                .next()
+                .thenApply(id ->
+                        InitProducerResponse.newBuilder().setProducerId(id).build());
     }
 }

@@ -100,9 +100,10 @@ final class ThrottledWrite {
             if (!ended.admitted()) {
                 throw throttle.exceeded();
             }
-            return refundIfOutOfOrder(write.run(true), throttle, bytes).thenApply(written -> written.toBuilder()
-                    .setThrottleMillis(ended.waitedMillis())
-                    .build());
+            return refundIfOutOfOrder(write.run(true), throttle, bytes)
+                    .thenApply(written -> written.toBuilder()
+                            .setThrottleMillis(ended.waitedMillis())
+                            .build());
         });
         throttle.enqueue(new Throttle.Waiter(bytes, heapBytes(request), waitMillisMax, context::isClosed, turn));
         context.lastWaiting = new Waiting(throttle, started);

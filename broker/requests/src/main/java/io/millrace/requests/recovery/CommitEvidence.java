@@ -71,8 +71,9 @@ record CommitEvidence(NavigableMap<Long, Decision> decisions, NavigableMap<Long,
     private static Optional<StoredTransactionalId> snapshotIn(StoredRecord record) {
         try {
             Bytes value = Objects.requireNonNullElse(record.value(), Bytes.EMPTY);
-            return TransactionTable.RECORDS.decode("", value).map(it -> it.value()
-                    .getSnapshot());
+            return TransactionTable.RECORDS
+                    .decode("", value)
+                    .map(it -> it.value().getSnapshot());
         } catch (IOException | RuntimeException malformed) {
             return Optional.empty();
         }

@@ -25,11 +25,12 @@ final class RecoveryConversions {
                     .setEndOffset(Math.max(source.endOffset(), recovery.uploadedEndOffset()))
                     .setNextOffset(recovery.nextOffset() + source.transactions().size())
                     .setNewestTimestampMillis(Math.max(0, source.newestMillis()));
-            reportedTransactions(recovery).forEach(end -> plan.addTransactionsBuilder()
-                    .setProducerId(end.producerId())
-                    .setFirstOffset(end.firstOffset())
-                    .setLastOffset(end.lastOffset())
-                    .setCommitted(end.commit()));
+            reportedTransactions(recovery)
+                    .forEach(end -> plan.addTransactionsBuilder()
+                            .setProducerId(end.producerId())
+                            .setFirstOffset(end.firstOffset())
+                            .setLastOffset(end.lastOffset())
+                            .setCommitted(end.commit()));
         }
         return plan.build();
     }

@@ -190,12 +190,14 @@ public final class RouteApi {
 
     /** Lists the routes that the caller owns, and those for which it has {@code DESCRIBE} on both topics. */
     public CompletionStage<ListRoutesResponse> listRoutes(ListRoutesRequest request, RequestContext caller) {
-        return client(caller).list(deadline(caller)).thenApply(routes -> ListRoutesResponse.newBuilder()
-                .addAllRoutes(routes.stream()
-                        .filter(it -> isVisible(caller, it.getDefinition()))
-                        .map(RouteApi::toProto)
-                        .toList())
-                .build());
+        return client(caller)
+                .list(deadline(caller))
+                .thenApply(routes -> ListRoutesResponse.newBuilder()
+                        .addAllRoutes(routes.stream()
+                                .filter(it -> isVisible(caller, it.getDefinition()))
+                                .map(RouteApi::toProto)
+                                .toList())
+                        .build());
     }
 
     private boolean isVisible(RequestContext caller, Definition route) {

@@ -423,13 +423,16 @@ public final class SchedulerApi {
                             .mapToLong(IndexEntry::getSizeBytes)
                             .sum());
         }
-        return schedulers.read(topic, unfinished, access.owner(caller)).thenApply(records -> entries.stream()
-                .map(entry -> {
-                    ScheduledMessage.Builder message = message(topic, entry);
-                    Optional.ofNullable(records.get(entry.getId())).ifPresent(it -> message.setRecord(record(it)));
-                    return message.build();
-                })
-                .toList());
+        return schedulers
+                .read(topic, unfinished, access.owner(caller))
+                .thenApply(records -> entries.stream()
+                        .map(entry -> {
+                            ScheduledMessage.Builder message = message(topic, entry);
+                            Optional.ofNullable(records.get(entry.getId()))
+                                    .ifPresent(it -> message.setRecord(record(it)));
+                            return message.build();
+                        })
+                        .toList());
     }
 
     private static ScheduledMessage.Builder message(TopicMetadata topic, IndexEntry entry) {

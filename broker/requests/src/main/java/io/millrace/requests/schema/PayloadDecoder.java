@@ -20,13 +20,19 @@ public final class PayloadDecoder {
     private static final int PROBLEM_LENGTH_MAX = 500;
 
     /** Keys or values of one schema, each without the id. A GUID takes precedence over the id. */
-    public record Request(int schemaId, @Nullable String schemaGuid, @Nullable List<byte[]> payloadsBase64) {}
+    public record Request(
+            int schemaId,
+            @Nullable String schemaGuid,
+            @Nullable List<byte[]> payloadsBase64) {}
 
     /** One result for each payload, in order. */
     public record Response(int schemaId, List<Result> results) {}
 
     /** Either JSON or a problem. The JSON is text, so that a JavaScript client does not round its 64-bit numbers. */
-    public record Result(@Nullable String json, boolean truncated, @Nullable String problem) {}
+    public record Result(
+            @Nullable String json,
+            boolean truncated,
+            @Nullable String problem) {}
 
     private final List<byte[]> payloads;
 

@@ -116,9 +116,12 @@ public final class SchemaApi {
         }
         // The audit line is written at the end, and then has the assigned numbers.
         Map<String, Integer> details = new TreeMap<>(Map.of("id", request.getId(), "version", request.getVersion()));
-        return access.audited(caller, subject, "register-schema", details, () -> new Call(caller)
-                .register(request)
-                .thenApply(version -> {
+        return access.audited(
+                caller,
+                subject,
+                "register-schema",
+                details,
+                () -> new Call(caller).register(request).thenApply(version -> {
                     details.putAll(Map.of("id", version.getId(), "version", version.getVersion()));
                     return version;
                 }));
@@ -170,8 +173,9 @@ public final class SchemaApi {
         return call.read(id)
                 .thenApply(GetSchemaResponse::getSchema)
                 .thenCompose(schema -> schema.getDefinition().getType() == SchemaDefinition.Type.PROTOBUF
-                        ? call.compute(schema.getSerializedSize(), () -> ((ProtobufSchema) Schemas.parse(schema))
-                                .toBase64Descriptor())
+                        ? call.compute(
+                                schema.getSerializedSize(),
+                                () -> ((ProtobufSchema) Schemas.parse(schema)).toBase64Descriptor())
                         : CompletableFuture.completedFuture(
                                 schema.getDefinition().getText()));
     }
@@ -186,7 +190,8 @@ public final class SchemaApi {
         Call call = new Call(caller);
         PayloadDecoder decoder = new PayloadDecoder(request.payloadsBase64());
         return call.hold(
-                decoder.sizeBytes(), () -> call.read(request.schemaId(), Objects.toString(request.schemaGuid(), ""))
+                decoder.sizeBytes(),
+                () -> call.read(request.schemaId(), Objects.toString(request.schemaGuid(), ""))
                         .thenCompose(found -> call.compute(
                                 found.getSerializedSize(),
                                 () -> decoder.decode(found.getId(), Schemas.parse(found.getSchema())))));
@@ -342,8 +347,9 @@ public final class SchemaApi {
                     .setSubject(subject)
                     .setSchema(schema.toBuilder().clearText())
                     .setVersion(version);
-            return hold(schema.getSerializedSize(), () -> send(command().setPrepare(prepare))
-                    .thenCompose(reply -> {
+            return hold(
+                    schema.getSerializedSize(),
+                    () -> send(command().setPrepare(prepare)).thenCompose(reply -> {
                         SchemaReply.Prepared prepared = reply.getPrepared();
                         prepared.getEntry().getDependencySubjectsList().forEach(used -> requireRead(caller, used));
                         boolean normalized =
@@ -356,9 +362,12 @@ public final class SchemaApi {
                         }
                         Supplier<CompatibilityCheck> parser =
                                 () -> new CompatibilityCheck(prepared, schema.getText(), normalized);
-                        return hold(prepared.getSerializedSize(), () -> compute(0, parser)
-                                .thenCompose(check ->
-                                        hold(Math.min(check.heapBytes(), PARSED_CHARGE_MAX), () -> next.apply(check))));
+                        return hold(
+                                prepared.getSerializedSize(),
+                                () -> compute(0, parser)
+                                        .thenCompose(check -> hold(
+                                                Math.min(check.heapBytes(), PARSED_CHARGE_MAX),
+                                                () -> next.apply(check))));
                     }));
         }
 
@@ -388,9 +397,11 @@ public final class SchemaApi {
         CompletionStage<SchemaReply> lookUp(LookUpSchemaRequest.Builder request, CompatibilityCheck check) {
             Function<SchemaDefinition, CompletionStage<SchemaReply>> exactly =
                     schema -> send(command().setLookUp(request.setSchema(schema)));
-            return ifNotFound(exactly.apply(check.canonical()), missing -> findSpelling(
-                            check, check.candidateIds(), SEARCHED_BYTES_MAX)
-                    .thenCompose(found -> found.map(exactly).orElseGet(() -> CompletableFuture.failedStage(missing))));
+            return ifNotFound(
+                    exactly.apply(check.canonical()),
+                    missing -> findSpelling(check, check.candidateIds(), SEARCHED_BYTES_MAX)
+                            .thenCompose(found ->
+                                    found.map(exactly).orElseGet(() -> CompletableFuture.failedStage(missing))));
         }
 
         /** Holds only one reply with candidates at a time. */
@@ -405,11 +416,13 @@ public final class SchemaApi {
                 long bytes = entries.stream()
                         .mapToLong(SchemaReply.Entry::getSerializedSize)
                         .sum();
-                return compute(bytes, () -> entries.stream()
-                                .map(SchemaReply.Entry::getSchema)
-                                .filter(check::isSpellingOf)
-                                .map(ResolvedSchema::getDefinition)
-                                .findFirst())
+                return compute(
+                                bytes,
+                                () -> entries.stream()
+                                        .map(SchemaReply.Entry::getSchema)
+                                        .filter(check::isSpellingOf)
+                                        .map(ResolvedSchema::getDefinition)
+                                        .findFirst())
                         .thenCompose(found -> found.isPresent()
                                 ? CompletableFuture.completedFuture(found)
                                 : findSpelling(

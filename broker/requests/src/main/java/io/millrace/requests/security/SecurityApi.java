@@ -220,9 +220,11 @@ public final class SecurityApi {
             return Map.of(); // Not an error, because kafka-configs sends this request when it lists quotas.
         }
         Map<String, Map<ScramMechanism, Integer>> users = new TreeMap<>();
-        metadata.get().users().forEach((name, user) -> user.credentials()
-                .forEach((mechanism, credential) ->
-                        users.computeIfAbsent(name, first -> new TreeMap<>()).put(mechanism, credential.iterations())));
+        metadata.get()
+                .users()
+                .forEach((name, user) -> user.credentials()
+                        .forEach((mechanism, credential) -> users.computeIfAbsent(name, first -> new TreeMap<>())
+                                .put(mechanism, credential.iterations())));
         return users;
     }
 
@@ -303,8 +305,9 @@ public final class SecurityApi {
      */
     public CompletionStage<AlterQuotaResponse> alterQuota(AlterQuotaRequest request, RequestContext context) {
         Map<String, Object> details = new HashMap<>();
-        Stream.of(request, request.getClient()).forEach(part -> part.getAllFields()
-                .forEach((field, value) -> details.put(field.getJsonName(), value)));
+        Stream.of(request, request.getClient())
+                .forEach(
+                        part -> part.getAllFields().forEach((field, value) -> details.put(field.getJsonName(), value)));
         details.remove("client");
         return access.change(context, Operation.ALTER_CONFIGS, Resource.CLUSTER, "alter-quota", details, () -> {
             QuotaEntity entity = SecurityConversions.entity(request);

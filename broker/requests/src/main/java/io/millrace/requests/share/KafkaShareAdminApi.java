@@ -136,9 +136,13 @@ public final class KafkaShareAdminApi {
             return admin.checkChange(group, SETTINGS.canonical(changes), reset, caller);
         }
         Map<String, ?> details = Map.of("settings", changes, "reset", reset);
-        return access.audited(caller, Resource.group(group), "alter-share-group", details, () -> admin.alter(
-                        kafkaCommand(group), changes, reset, /* mustExist= */ false, caller)
-                .thenAccept(done -> {}));
+        return access.audited(
+                caller,
+                Resource.group(group),
+                "alter-share-group",
+                details,
+                () -> admin.alter(kafkaCommand(group), changes, reset, /* mustExist= */ false, caller)
+                        .thenAccept(done -> {}));
     }
 
     /**
@@ -149,7 +153,11 @@ public final class KafkaShareAdminApi {
         backend.requireGroup(caller, Operation.DELETE, group);
         var command = kafkaCommand(group).setDelete(ShareCommand.Delete.getDefaultInstance());
         return access.audited(
-                caller, Resource.group(group), "delete-share-group", Map.of(), () -> backend.writer(caller)
+                caller,
+                Resource.group(group),
+                "delete-share-group",
+                Map.of(),
+                () -> backend.writer(caller)
                         .send(command, backend.deadline(caller))
                         .thenAccept(done -> {}));
     }

@@ -306,9 +306,10 @@ public final class ShareAdminApi {
 
     /** A topic that this broker does not know counts as denied, because the coordinator may have its messages. */
     private boolean allowsAllTopics(ShareReply.Described group, Operation operation, RequestContext caller) {
-        return group.getTopicIdsList().stream().allMatch(id -> visibleName(id, caller)
-                .filter(topic -> access.allows(caller, operation, Resource.topic(topic)))
-                .isPresent());
+        return group.getTopicIdsList().stream()
+                .allMatch(id -> visibleName(id, caller)
+                        .filter(topic -> access.allows(caller, operation, Resource.topic(topic)))
+                        .isPresent());
     }
 
     private static long unscanned(ShareReply.PartitionProgress progress, ShareGroupPartition partition) {

@@ -395,22 +395,21 @@ public final class ShareApi {
         if (settlement.getTopicId() != 0 && settlement.getTopicId() != topic.id()) {
             throw new TopicError.UnknownTopic(topic.name()).asException();
         }
-        Action action =
-                switch (settlement.getAction()) {
-                    case ACKNOWLEDGE -> Action.ACKNOWLEDGE;
-                    case RELEASE -> Action.RELEASE;
-                    case REJECT -> Action.REJECT;
-                    case RENEW -> Action.RENEW;
-                    case RETURN -> Action.RETURN;
-                    case POSTPONE -> {
-                        checkPostponement(settlement);
-                        yield Action.POSTPONE;
-                    }
-                    case ACTION_UNSPECIFIED, UNRECOGNIZED ->
-                        throw new RequestError.InvalidRequest(
-                                        "action", "must be ACKNOWLEDGE, RELEASE, REJECT, RENEW, RETURN or POSTPONE")
-                                .asException();
-                };
+        Action action = switch (settlement.getAction()) {
+            case ACKNOWLEDGE -> Action.ACKNOWLEDGE;
+            case RELEASE -> Action.RELEASE;
+            case REJECT -> Action.REJECT;
+            case RENEW -> Action.RENEW;
+            case RETURN -> Action.RETURN;
+            case POSTPONE -> {
+                checkPostponement(settlement);
+                yield Action.POSTPONE;
+            }
+            case ACTION_UNSPECIFIED, UNRECOGNIZED ->
+                throw new RequestError.InvalidRequest(
+                                "action", "must be ACKNOWLEDGE, RELEASE, REJECT, RENEW, RETURN or POSTPONE")
+                        .asException();
+        };
         LeaseAction.Builder converted = LeaseAction.newBuilder()
                 .setPartition(CommonMessages.encode(new PartitionKey(topic.id(), settlement.getPartition())))
                 .addAllOffsets(settlement.getOffsetsList())

@@ -38,12 +38,13 @@ final class ShareConversions {
     static DeadLetter.Builder toDeadLetter(int partition, StoredRecord record) {
         DeadLetter.Builder letter =
                 DeadLetter.newBuilder().setPartition(partition).setRecord(toRecord(record));
-        DeadLetterHeaders.parse(record).ifPresent(headers -> letter.setGroup(headers.group())
-                .setOriginalTopic(headers.topic())
-                .setOriginalPartition(headers.partition())
-                .setOriginalOffset(headers.offset())
-                .setFailureReason(headers.reason())
-                .setRetryCount(headers.retryCount()));
+        DeadLetterHeaders.parse(record)
+                .ifPresent(headers -> letter.setGroup(headers.group())
+                        .setOriginalTopic(headers.topic())
+                        .setOriginalPartition(headers.partition())
+                        .setOriginalOffset(headers.offset())
+                        .setFailureReason(headers.reason())
+                        .setRetryCount(headers.retryCount()));
         return letter;
     }
 

@@ -73,9 +73,13 @@ public final class ShareOffsetsApi {
      */
     public CompletionStage<ResetOffsetsResponse> resetShareGroup(ResetOffsetsRequest request, RequestContext caller) {
         long deadline = backend.deadline(caller);
-        return groups.runReset(request, caller, RESET_ACTION, () -> describe(request.getGroup(), caller, deadline)
-                .thenComposeAsync(group -> plan(request, group, caller), backend.executor())
-                .thenComposeAsync(plan -> apply(request, plan, caller, deadline), backend.executor()));
+        return groups.runReset(
+                request,
+                caller,
+                RESET_ACTION,
+                () -> describe(request.getGroup(), caller, deadline)
+                        .thenComposeAsync(group -> plan(request, group, caller), backend.executor())
+                        .thenComposeAsync(plan -> apply(request, plan, caller, deadline), backend.executor()));
     }
 
     private CompletionStage<ShareReply.Described> describe(String group, RequestContext caller, long deadline) {
@@ -179,9 +183,14 @@ public final class ShareOffsetsApi {
                         .map(it -> it.getTopic().getName() + " " + new TreeMap<>(it.getOffsetsMap()))
                         .toList());
         return backend.access()
-                .audited(caller, Resource.group(group), RESET_ACTION, details, () -> backend.writer(caller)
-                        .sendOrCreate(kafkaCommand(group).setReset(reset), backend.deadline(caller))
-                        .thenAccept(done -> {}));
+                .audited(
+                        caller,
+                        Resource.group(group),
+                        RESET_ACTION,
+                        details,
+                        () -> backend.writer(caller)
+                                .sendOrCreate(kafkaCommand(group).setReset(reset), backend.deadline(caller))
+                                .thenAccept(done -> {}));
     }
 
     /**
@@ -196,9 +205,15 @@ public final class ShareOffsetsApi {
         var details =
                 Map.of("topics", topics.stream().map(ResettableTopic::name).toList());
         return backend.access()
-                .audited(caller, Resource.group(group), "delete-share-offsets", details, () -> backend.writer(caller)
-                        .send(kafkaCommand(group).setReset(reset), backend.deadline(caller))
-                        .thenApply(reply -> new TreeSet<>(reply.getWasReset().getRemovedTopicIdsList())));
+                .audited(
+                        caller,
+                        Resource.group(group),
+                        "delete-share-offsets",
+                        details,
+                        () -> backend.writer(caller)
+                                .send(kafkaCommand(group).setReset(reset), backend.deadline(caller))
+                                .thenApply(reply ->
+                                        new TreeSet<>(reply.getWasReset().getRemovedTopicIdsList())));
     }
 
     private ShareCommand.Reset resetTo(Map<PartitionKey, Long> offsets) {

@@ -132,8 +132,11 @@ final class CheckpointTaker {
                 .thenCompose(done -> readItems(Step.DEFINITIONS))
                 .thenCompose(done -> request.getOmitItems()
                         ? completedFuture(null)
-                        : readItem(StateItem.Kind.SECURITY, "", 0, item -> api.security()
-                                .exportAll(caller)))
+                        : readItem(
+                                StateItem.Kind.SECURITY,
+                                "",
+                                0,
+                                item -> api.security().exportAll(caller)))
                 .thenCompose(done -> latestMetadata())
                 .thenApplyAsync(
                         last -> finish(last, api.gateway().nowMillis() - startedMillis),

@@ -30,8 +30,9 @@ record FencedCalls(StateCopyApi api, CoordinatorKind kind, Fence fence, RequestC
         return send(topic, partition, ListItems.getDefaultInstance(), StateItem.parser())
                 .thenApply(listing -> {
                     SortedMap<String, Long> versions = new TreeMap<>();
-                    listing.getVersionsMap().forEach((name, version) -> transfer.publicName(name)
-                            .ifPresent(it -> versions.put(it, version)));
+                    listing.getVersionsMap()
+                            .forEach((name, version) ->
+                                    transfer.publicName(name).ifPresent(it -> versions.put(it, version)));
                     return versions;
                 });
     }

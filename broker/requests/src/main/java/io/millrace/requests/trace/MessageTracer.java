@@ -162,15 +162,17 @@ final class MessageTracer {
                 .setTopic(target.topic())
                 .setPartition(target.partition())
                 .build();
-        return inspection.describePartition(request, context.caller()).thenApply(group -> Stream.concat(
-                        group.getReplicasMap().keySet().stream(), group.getUnresponsiveBrokersList().stream())
-                .sorted()
-                .map(broker -> ReplicaTrace.newBuilder()
-                        .setBrokerId(broker)
-                        .setLeader(group.hasLeader() && group.getLeader() == broker)
-                        .setState(stateOf(broker, group.getReplicasMap().get(broker), offset))
-                        .build())
-                .toList());
+        return inspection
+                .describePartition(request, context.caller())
+                .thenApply(group -> Stream.concat(
+                                group.getReplicasMap().keySet().stream(), group.getUnresponsiveBrokersList().stream())
+                        .sorted()
+                        .map(broker -> ReplicaTrace.newBuilder()
+                                .setBrokerId(broker)
+                                .setLeader(group.hasLeader() && group.getLeader() == broker)
+                                .setState(stateOf(broker, group.getReplicasMap().get(broker), offset))
+                                .build())
+                        .toList());
     }
 
     /** Uses the high watermark, because an uncommitted record at the same offset may be from a deposed leader. */

@@ -64,10 +64,14 @@ final class ShareGroupTracer {
                 .thenApplyAsync(this::usableGroups, backend.executor())
                 .thenCompose(groups -> findLetters(groups)
                         .thenComposeAsync(
-                                letters -> backend.schemas().run(owner, () -> 0, lookup -> groups.stream()
-                                        .map(group ->
-                                                describe(group, letters, lookup).build())
-                                        .toList()),
+                                letters -> backend.schemas()
+                                        .run(
+                                                owner,
+                                                () -> 0,
+                                                lookup -> groups.stream()
+                                                        .map(group -> describe(group, letters, lookup)
+                                                                .build())
+                                                        .toList()),
                                 backend.executor()));
     }
 
@@ -105,13 +109,18 @@ final class ShareGroupTracer {
             return noLetters(deadLetterTopic + " was deleted");
         }
         PartitionTarget partition = backend.topics().partition(topic, 0);
-        var search = new LogSearch<Letter>(context, partition, names.size(), (batch, letter, matches) -> headersIfCopy(
-                        letter)
-                .filter(headers -> names.contains(headers.group()))
-                .ifPresent(headers -> matches.put(
-                        headers.group(),
-                        new Letter(
-                                topic.id(), letter.offset(), ClientText.escape(headers.reason(), REASON_LENGTH_MAX)))));
+        var search = new LogSearch<Letter>(
+                context,
+                partition,
+                names.size(),
+                (batch, letter, matches) -> headersIfCopy(letter)
+                        .filter(headers -> names.contains(headers.group()))
+                        .ifPresent(headers -> matches.put(
+                                headers.group(),
+                                new Letter(
+                                        topic.id(),
+                                        letter.offset(),
+                                        ClientText.escape(headers.reason(), REASON_LENGTH_MAX)))));
         return backend.reader(context.caller())
                 .offsets(partition.key())
                 .thenCompose(log -> search.run(log.logStartOffset(), log.highWatermark()))

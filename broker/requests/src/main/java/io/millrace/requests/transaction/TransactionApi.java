@@ -126,9 +126,10 @@ public final class TransactionApi {
                 : request.getTimeoutMillis();
         Optional<TransactionalProducer> previous =
                 request.hasPrevious() ? Optional.of(TransactionalProducer.of(request.getPrevious())) : Optional.empty();
-        return init(id, timeoutMillis, previous, context).thenApply(producer -> BeginTransactionResponse.newBuilder()
-                .setTransaction(producer.toMessage())
-                .build());
+        return init(id, timeoutMillis, previous, context)
+                .thenApply(producer -> BeginTransactionResponse.newBuilder()
+                        .setTransaction(producer.toMessage())
+                        .build());
     }
 
     /**

@@ -200,9 +200,11 @@ class ConsumeSessionTest {
     private void confirmCommit() {
         var commit = commits.remove();
         CommitOffsetsResponse.Builder response = CommitOffsetsResponse.newBuilder();
-        commit.request.getOffsetsList().forEach(offset -> response.addResultsBuilder()
-                .setPartition(offset.getPartition())
-                .setCommittedOffset(offset.getOffset()));
+        commit.request
+                .getOffsetsList()
+                .forEach(offset -> response.addResultsBuilder()
+                        .setPartition(offset.getPartition())
+                        .setCommittedOffset(offset.getOffset()));
         commit.respond(response.build());
     }
 

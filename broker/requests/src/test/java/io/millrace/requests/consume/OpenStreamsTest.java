@@ -23,8 +23,9 @@ class OpenStreamsTest {
         streams.add(allowance.get(), left, () -> {});
 
         assertThatThrownBy(() -> streams.add(allowance.get(), new CompletableFuture<>(), () -> {}))
-                .isInstanceOfSatisfying(ApiException.class, thrown -> assertThat(thrown.error())
-                        .isInstanceOf(RequestError.Overloaded.class));
+                .isInstanceOfSatisfying(
+                        ApiException.class,
+                        thrown -> assertThat(thrown.error()).isInstanceOf(RequestError.Overloaded.class));
         left.complete(null);
         assertThatCode(() -> streams.add(allowance.get(), new CompletableFuture<>(), () -> {}))
                 .doesNotThrowAnyException();

@@ -237,9 +237,10 @@ class PartitionSubscriptionTest {
         FetchedPartition skipped = filtered("key != null").get(1).getFetched();
         assertThat(skipped.getRecordsList()).isEmpty();
         assertThat(skipped.getNextOffset()).isEqualTo(3);
-        assertThat(filtered("key ==")).singleElement().satisfies(last -> assertThat(
-                        last.getFetched().getError().getMessage())
-                .contains("column 7"));
+        assertThat(filtered("key =="))
+                .singleElement()
+                .satisfies(last ->
+                        assertThat(last.getFetched().getError().getMessage()).contains("column 7"));
     }
 
     private List<SubscribeResponse> filtered(String filter) {

@@ -70,9 +70,12 @@ class SliceFilterTest {
         RecordBatches.assignOffsets(bytes, 0, bytes.length, 0, 1);
         FakeSchemaSource registry = new FakeSchemaSource();
         SchemaResolver resolver = registry.newResolver();
-        LongFunction<LogSlice> read = offset -> resolver.run(Owner.NONE, () -> 0, lookup -> new SliceFilter(
-                                RecordFilter.compile("json == 7").scan(lookup), offset)
-                        .apply(LogSlice.of(Payload.wrap(bytes))))
+        LongFunction<LogSlice> read = offset -> resolver.run(
+                        Owner.NONE,
+                        () -> 0,
+                        lookup -> new SliceFilter(
+                                        RecordFilter.compile("json == 7").scan(lookup), offset)
+                                .apply(LogSlice.of(Payload.wrap(bytes))))
                 .join();
 
         LogSlice first = read.apply(0);

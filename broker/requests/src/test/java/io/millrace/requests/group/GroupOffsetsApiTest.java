@@ -18,7 +18,8 @@ class GroupOffsetsApiTest {
                 .build();
         assertThat(GroupOffsetsApi.requireKnownTopics(offsets, 20)).isEqualTo(offsets);
         assertThatThrownBy(() -> GroupOffsetsApi.requireKnownTopics(offsets, 19))
-                .isInstanceOfSatisfying(ApiException.class, e -> assertThat(e.error())
-                        .isInstanceOf(RequestError.CoordinatorUnavailable.class));
+                .isInstanceOfSatisfying(
+                        ApiException.class,
+                        e -> assertThat(e.error()).isInstanceOf(RequestError.CoordinatorUnavailable.class));
     }
 }

@@ -57,8 +57,13 @@ class RequestMemoryPoolTest {
     }
 
     private static void assertOverloaded(ThrowingCallable call, long limit) {
-        assertThatThrownBy(call).isInstanceOfSatisfying(ApiException.class, thrown -> assertThat(thrown.error())
-                .isInstanceOfSatisfying(RequestError.Overloaded.class, overloaded -> assertThat(overloaded.limitBytes())
-                        .isEqualTo(limit)));
+        assertThatThrownBy(call)
+                .isInstanceOfSatisfying(
+                        ApiException.class,
+                        thrown -> assertThat(thrown.error())
+                                .isInstanceOfSatisfying(
+                                        RequestError.Overloaded.class,
+                                        overloaded -> assertThat(overloaded.limitBytes())
+                                                .isEqualTo(limit)));
     }
 }

@@ -63,8 +63,10 @@ class ThrottledWriteTest {
                 List.of(produce(5_000), produce(5_000), produce(5_000), produce(5_000));
 
         assertThatThrownBy(() -> produce(5_000))
-                .isInstanceOfSatisfying(ApiException.class, thrown -> assertThat(thrown.error())
-                        .isEqualTo(new RequestError.QuotaExceeded("produce_bytes_per_second", 1_000, 2_000)));
+                .isInstanceOfSatisfying(
+                        ApiException.class,
+                        thrown -> assertThat(thrown.error())
+                                .isEqualTo(new RequestError.QuotaExceeded("produce_bytes_per_second", 1_000, 2_000)));
 
         time.advance(10_000);
         assertThat(writeTimes).containsExactly(0L, 1L, 1_001L, 2_001L);

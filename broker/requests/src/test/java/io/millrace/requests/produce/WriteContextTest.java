@@ -84,8 +84,9 @@ class WriteContextTest {
         send(second, 40);
 
         assertThatThrownBy(() -> send(second, 1))
-                .isInstanceOfSatisfying(ApiException.class, thrown -> assertThat(thrown.error())
-                        .isInstanceOf(RequestError.Overloaded.class));
+                .isInstanceOfSatisfying(
+                        ApiException.class,
+                        thrown -> assertThat(thrown.error()).isInstanceOf(RequestError.Overloaded.class));
         send(callOf("modest"), 100);
         assertThat(gateway.pendingBytes()).isEqualTo(200);
 

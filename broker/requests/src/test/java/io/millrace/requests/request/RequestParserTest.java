@@ -28,10 +28,11 @@ class RequestParserTest {
 
     private static void assertRejected(Message prototype, byte[] encoded, String field, String problem) {
         assertThatThrownBy(() -> RequestParser.parse(prototype, ByteBuffer.wrap(encoded)))
-                .isInstanceOfSatisfying(ApiException.class, thrown -> assertThat(
-                                thrown.error().describe().message())
-                        .startsWith(field + ": ")
-                        .contains(problem));
+                .isInstanceOfSatisfying(
+                        ApiException.class,
+                        thrown -> assertThat(thrown.error().describe().message())
+                                .startsWith(field + ": ")
+                                .contains(problem));
     }
 
     private static void assertRejected(Message request, String field) {

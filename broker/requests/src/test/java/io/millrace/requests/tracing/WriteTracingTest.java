@@ -85,8 +85,9 @@ class WriteTracingTest {
 
         assertThat(spans).containsOnlyKeys("append orders", "queue", "replicate");
         SpanData append = Objects.requireNonNull(spans.get("append orders"));
-        assertThat(spans.values()).allSatisfy(span -> assertThat(span.getStartEpochNanos())
-                .isBetween(append.getStartEpochNanos(), append.getEndEpochNanos()));
+        assertThat(spans.values())
+                .allSatisfy(span -> assertThat(span.getStartEpochNanos())
+                        .isBetween(append.getStartEpochNanos(), append.getEndEpochNanos()));
     }
 
     @Test

@@ -110,19 +110,18 @@ final class MeteredValidator extends AbstractJsonValidator {
         if (delegate != null) {
             return delegate.validate(context, exact(getKeyword(), value), root, at);
         }
-        boolean valid =
-                switch (getKeyword()) {
-                    case "enum", "const" -> allowed.contains(key(value, evaluation.budget));
-                    case "uniqueItems" ->
-                        !value.isArray()
-                                || !getSchemaNode().booleanValue()
-                                || value.valueStream()
-                                                .map(item -> key(item, evaluation.budget))
-                                                .distinct()
-                                                .count()
-                                        == value.size();
-                    default -> throw new SchemaException(getKeyword() + " has several possible targets; use $ref");
-                };
+        boolean valid = switch (getKeyword()) {
+            case "enum", "const" -> allowed.contains(key(value, evaluation.budget));
+            case "uniqueItems" ->
+                !value.isArray()
+                        || !getSchemaNode().booleanValue()
+                        || value.valueStream()
+                                        .map(item -> key(item, evaluation.budget))
+                                        .distinct()
+                                        .count()
+                                == value.size();
+            default -> throw new SchemaException(getKeyword() + " has several possible targets; use $ref");
+        };
         evaluation.violation = () -> at + ": violates " + getKeyword() + " " + getSchemaNode();
         return valid ? Set.of() : FAILED;
     }
@@ -165,20 +164,17 @@ final class MeteredValidator extends AbstractJsonValidator {
 
     /** Returns a text that is equal for equal values, such as 1 and 1.0. */
     private static String key(JsonNode value, Budget budget) {
-        String key =
-                switch (value.getNodeType()) {
-                    case NUMBER -> value.decimalValue().stripTrailingZeros().toString();
-                    case STRING -> value.textValue().length() + ":" + value.textValue();
-                    case ARRAY ->
-                        value.valueStream().map(item -> key(item, budget)).collect(Collectors.joining(",", "[", "]"));
-                    case OBJECT ->
-                        value.propertyStream()
-                                .map(entry ->
-                                        entry.getKey().length() + ":" + entry.getKey() + key(entry.getValue(), budget))
-                                .sorted()
-                                .collect(Collectors.joining(",", "{", "}"));
-                    default -> value.asText();
-                };
+        String key = switch (value.getNodeType()) {
+            case NUMBER -> value.decimalValue().stripTrailingZeros().toString();
+            case STRING -> value.textValue().length() + ":" + value.textValue();
+            case ARRAY -> value.valueStream().map(item -> key(item, budget)).collect(Collectors.joining(",", "[", "]"));
+            case OBJECT ->
+                value.propertyStream()
+                        .map(entry -> entry.getKey().length() + ":" + entry.getKey() + key(entry.getValue(), budget))
+                        .sorted()
+                        .collect(Collectors.joining(",", "{", "}"));
+            default -> value.asText();
+        };
         budget.spend(10L + key.length() + digits(value));
         return key;
     }

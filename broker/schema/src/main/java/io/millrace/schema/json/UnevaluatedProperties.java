@@ -30,18 +30,16 @@ record UnevaluatedProperties(Subschema schema, List<Subschema> evaluators, Budge
             for (String keyword : next.keywords()) {
                 Subschema argument = next.get(keyword);
                 budget.spend(50L + 10L * argument.json().size());
-                Stream<Subschema> parts =
-                        switch (keyword) {
-                            case "$ref", "$dynamicRef", "$recursiveRef" -> Stream.of(argument);
-                            case "allOf" -> argument.elements().stream();
-                            case "anyOf", "oneOf" ->
-                                argument.elements().stream().filter(takesBranch);
-                            case "if" ->
-                                Stream.of("if", "then", "else").map(next::child).filter(it -> takesConditions);
-                            case "dependentSchemas", "dependencies" ->
-                                argument.names().stream().map(argument::child).filter(it -> takesConditions);
-                            default -> Stream.empty();
-                        };
+                Stream<Subschema> parts = switch (keyword) {
+                    case "$ref", "$dynamicRef", "$recursiveRef" -> Stream.of(argument);
+                    case "allOf" -> argument.elements().stream();
+                    case "anyOf", "oneOf" -> argument.elements().stream().filter(takesBranch);
+                    case "if" ->
+                        Stream.of("if", "then", "else").map(next::child).filter(it -> takesConditions);
+                    case "dependentSchemas", "dependencies" ->
+                        argument.names().stream().map(argument::child).filter(it -> takesConditions);
+                    default -> Stream.empty();
+                };
                 parts.filter(seen::add).forEach(evaluators::add);
             }
         }

@@ -94,17 +94,16 @@ record ValueSet(String type, List<Subschema> schemas, Budget budget) {
 
     /** Returns the values if they can be listed. */
     Optional<List<JsonNode>> values() {
-        Optional<Stream<JsonNode>> candidates =
-                switch (type) {
-                    case "null" -> Optional.of(Stream.of(NullNode.getInstance()));
-                    case "boolean" -> Optional.of(Stream.of(BooleanNode.TRUE, BooleanNode.FALSE));
-                    default ->
-                        all("const")
-                                .findFirst()
-                                .map(constant -> Stream.of(constant.json()))
-                                .or(() -> all("enum").findFirst().map(list -> list.json()
-                                        .valueStream()));
-                };
+        Optional<Stream<JsonNode>> candidates = switch (type) {
+            case "null" -> Optional.of(Stream.of(NullNode.getInstance()));
+            case "boolean" -> Optional.of(Stream.of(BooleanNode.TRUE, BooleanNode.FALSE));
+            default ->
+                all("const")
+                        .findFirst()
+                        .map(constant -> Stream.of(constant.json()))
+                        .or(() ->
+                                all("enum").findFirst().map(list -> list.json().valueStream()));
+        };
         return candidates.map(values -> values.filter(this::contains).toList());
     }
 
@@ -142,8 +141,9 @@ record ValueSet(String type, List<Subschema> schemas, Budget budget) {
         return and(schema, 0).stream()
                 .allMatch(set -> set.listsNoValue()
                         || (type.equals("object")
-                                && set.required().stream().anyMatch(name -> of(set.property(name), budget).stream()
-                                        .allMatch(ValueSet::listsNoValue))));
+                                && set.required().stream()
+                                        .anyMatch(name -> of(set.property(name), budget).stream()
+                                                .allMatch(ValueSet::listsNoValue))));
     }
 
     private boolean listsNoValue() {

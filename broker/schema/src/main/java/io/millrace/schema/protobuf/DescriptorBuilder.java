@@ -69,8 +69,9 @@ final class DescriptorBuilder {
         ProtoFileElement file = source.file;
         String scope = Objects.requireNonNullElse(file.getPackageName(), "");
         var out = FileDescriptorProto.newBuilder().addAllDependency(new LinkedHashSet<>(file.getImports()));
-        file.getPublicImports().forEach(name -> out.addPublicDependency(out.getDependencyCount())
-                .addDependency(name));
+        file.getPublicImports()
+                .forEach(name ->
+                        out.addPublicDependency(out.getDependencyCount()).addDependency(name));
         file.getWeakImports()
                 .forEach(name -> out.addWeakDependency(out.getDependencyCount()).addDependency(name));
         if (proto3) {
@@ -150,13 +151,16 @@ final class DescriptorBuilder {
         nested.values().forEach(out::addNestedType);
         message.getReserveds()
                 .forEach(reserved -> ranges(
-                        reserved.getValues(), out::addReservedName, (first, last) -> out.addReservedRangeBuilder()
-                                .setStart(first)
-                                .setEnd(last + 1)));
+                        reserved.getValues(),
+                        out::addReservedName,
+                        (first, last) ->
+                                out.addReservedRangeBuilder().setStart(first).setEnd(last + 1)));
         message.getExtensions()
-                .forEach(range -> ranges(range.getValues(), name -> {}, (first, last) -> out.addExtensionRangeBuilder()
-                        .setStart(first)
-                        .setEnd(last + 1)));
+                .forEach(range -> ranges(
+                        range.getValues(),
+                        name -> {},
+                        (first, last) ->
+                                out.addExtensionRangeBuilder().setStart(first).setEnd(last + 1)));
         extensions(scope, message.getExtendDeclarations(), out::addExtension);
         return withOptions(out, outer, message.getOptions());
     }
@@ -224,7 +228,9 @@ final class DescriptorBuilder {
         // Wire reads "max" as the largest field number in enums too.
         element.getReserveds()
                 .forEach(reserved -> ranges(
-                        reserved.getValues(), out::addReservedName, (first, last) -> out.addReservedRangeBuilder()
+                        reserved.getValues(),
+                        out::addReservedName,
+                        (first, last) -> out.addReservedRangeBuilder()
                                 .setStart(first)
                                 .setEnd(last == Linker.FIELD_NUMBER_MAX ? Integer.MAX_VALUE : last)));
         return withOptions(out, scope, element.getOptions());

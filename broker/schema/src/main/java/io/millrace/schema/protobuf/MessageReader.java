@@ -142,20 +142,19 @@ final class MessageReader {
 
     private void readValue(FieldDescriptor field, @Nullable Decoded out, int depth) throws IOException {
         budget.spend(out == null ? VALUE_COST : KEPT_VALUE_COST);
-        Object value =
-                switch (field.getType()) {
-                    case INT32, UINT32, ENUM -> in.readInt32();
-                    case INT64, UINT64 -> in.readInt64();
-                    case SINT32 -> in.readSInt32();
-                    case SINT64 -> in.readSInt64();
-                    case FIXED32, SFIXED32 -> in.readFixed32();
-                    case FIXED64, SFIXED64 -> in.readFixed64();
-                    case FLOAT -> in.readFloat();
-                    case DOUBLE -> in.readDouble();
-                    case BOOL -> in.readBool();
-                    case STRING, BYTES -> in.readBytes();
-                    case MESSAGE, GROUP -> readNested(field, out, depth);
-                };
+        Object value = switch (field.getType()) {
+            case INT32, UINT32, ENUM -> in.readInt32();
+            case INT64, UINT64 -> in.readInt64();
+            case SINT32 -> in.readSInt32();
+            case SINT64 -> in.readSInt64();
+            case FIXED32, SFIXED32 -> in.readFixed32();
+            case FIXED64, SFIXED64 -> in.readFixed64();
+            case FLOAT -> in.readFloat();
+            case DOUBLE -> in.readDouble();
+            case BOOL -> in.readBool();
+            case STRING, BYTES -> in.readBytes();
+            case MESSAGE, GROUP -> readNested(field, out, depth);
+        };
         if (value instanceof ByteString text && field.needsUtf8Check() && !text.isValidUtf8()) {
             throw new SchemaException(field.getFullName() + ": the string is not valid UTF-8");
         }

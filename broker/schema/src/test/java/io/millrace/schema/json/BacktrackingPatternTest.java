@@ -15,10 +15,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class BacktrackingPatternTest {
     @ParameterizedTest
-    @CsvSource(
-            delimiter = ';',
-            textBlock =
-                    """
+    @CsvSource(delimiter = ';', textBlock = """
             ^(?!^[-+.]*$)[+-]?0*\\d*\\.?\\d*$                       ; -1.50    ; +.
             ^(?!\\.)(?!.*\\.\\.)[\\w.+-]+@[a-z]+$                   ; a.b@c    ; a..b@c
             (?<=\\$\\d+)\\.\\d                                      ; $12.5    ; 12.5

@@ -51,9 +51,7 @@ class ProtobufSchemaTest {
     void normalFormSortsFieldsButNotMessages() throws IOException {
         String text = PROTO3 + "package p; message B { A y = 2; /* c */ map<int32,.p.B> x=1; } message A {}";
 
-        assertThat(parse(text).canonicalText(true))
-                .isEqualTo(
-                        """
+        assertThat(parse(text).canonicalText(true)).isEqualTo("""
                 syntax = "proto3";
                 package p;
 
@@ -101,8 +99,7 @@ class ProtobufSchemaTest {
 
     @Test
     void importsAreBuiltInOrReferencesAndUndeclaredOptionsStayInTheText() throws IOException {
-        String text = PROTO3
-                + """
+        String text = PROTO3 + """
                 import "0.proto"; import "google/type/money.proto";
                 import "confluent/meta.proto"; import "confluent/types/decimal.proto";
                 import "confluent/type/variant.proto";
@@ -122,10 +119,7 @@ class ProtobufSchemaTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             edition = "2023";                                     | editions are not supported
             import "pom.xml";                                     | add a reference
             message M { optional group G = 1 {} }                 | groups are not supported
@@ -158,10 +152,7 @@ class ProtobufSchemaTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             Order        | {"amount":0,"items_by_sku":{},"states":{},"weights":[]}
             Order        | {"amount":-1,"gift_note":"","items_by_sku":{},"states":{},"card":"/w==","weights":["NaN"]}
             Order        | {"amount":1,"items_by_sku":{"é\\n":{"id":0}},"states":{"4294967295":"LOST"},"weights":[0.1]}
@@ -240,10 +231,7 @@ class ProtobufSchemaTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             int32 a = 1; M m = 2; bool c = 3;   | uint64 b = 1; M m = 2; bool d = 4;  |
             string a = 1; M b = 2;              | bytes a = 1; bytes b = 2;           |
             repeated string a = 1; int32 b = 2; | string a = 1; repeated int32 b = 2; |

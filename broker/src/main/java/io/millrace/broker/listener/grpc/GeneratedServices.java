@@ -212,8 +212,9 @@ final class GeneratedServices {
             }
         }
         return type.cast(Proxy.newProxyInstance(
-                type.getClassLoader(), new Class<?>[] {type}, (proxy, method, arguments) -> Objects.requireNonNull(
-                                handlerByMethod.get(method))
+                type.getClassLoader(),
+                new Class<?>[] {type},
+                (proxy, method, arguments) -> Objects.requireNonNull(handlerByMethod.get(method))
                         .function()
                         .apply(arguments[0], (Metadata) arguments[1])));
     }

@@ -44,8 +44,7 @@ import java.util.function.BooleanSupplier;
  * second {@code health.proto} into applications that use {@code grpc-services}.
  */
 final class HealthGrpcService {
-    private static final String FILE =
-            """
+    private static final String FILE = """
             name: "grpc/health/v1/health.proto" package: "grpc.health.v1" syntax: "proto3"
             message_type {
               name: "HealthCheckRequest"
@@ -117,11 +116,18 @@ final class HealthGrpcService {
         GrpcProtocolWriter writer = GrpcProtocolNative.newWriter(Identity$.MODULE$);
         ProtobufSerializer<DynamicMessage> responses = serializerOf(Proto.CHECK.getOutputType());
         return List.of(
-                GrpcMethod.of(Proto.CHECK, false, (request, caller, memory, ended) -> serviceOf(request, system)
-                        .thenApply(name -> GrpcMarshalling.marshal(check(name), responses, writer, system, errors))),
-                GrpcMethod.of(Proto.WATCH, false, (request, caller, memory, ended) -> serviceOf(request, system)
-                        .thenApply(name ->
-                                GrpcMarshalling.marshalStream(watch(name), responses, writer, system, errors))));
+                GrpcMethod.of(
+                        Proto.CHECK,
+                        false,
+                        (request, caller, memory, ended) -> serviceOf(request, system)
+                                .thenApply(name ->
+                                        GrpcMarshalling.marshal(check(name), responses, writer, system, errors))),
+                GrpcMethod.of(
+                        Proto.WATCH,
+                        false,
+                        (request, caller, memory, ended) -> serviceOf(request, system)
+                                .thenApply(name -> GrpcMarshalling.marshalStream(
+                                        watch(name), responses, writer, system, errors))));
     }
 
     static ServiceDescriptor descriptor() {

@@ -72,12 +72,24 @@ final class RecordRpcs {
         return switch (service) {
             case MessageServiceGrpc.SERVICE_NAME -> messageService();
             case GroupServiceGrpc.SERVICE_NAME ->
-                List.of(bidirectionalStream(GroupServiceGrpc.getConsumeMethod(), (requests, call) -> apis.consume()
-                        .consume(requests, CallContexts.of(call), accounts.accountOf(call), accounts.backlogOf(call))));
+                List.of(bidirectionalStream(
+                        GroupServiceGrpc.getConsumeMethod(),
+                        (requests, call) -> apis.consume()
+                                .consume(
+                                        requests,
+                                        CallContexts.of(call),
+                                        accounts.accountOf(call),
+                                        accounts.backlogOf(call))));
             case QueueServiceGrpc.SERVICE_NAME ->
-                List.of(bidirectionalStream(QueueServiceGrpc.getReceiveMethod(), (requests, call) -> apis.queues()
-                        .streams()
-                        .receive(requests, CallContexts.of(call), accounts.accountOf(call), accounts.backlogOf(call))));
+                List.of(bidirectionalStream(
+                        QueueServiceGrpc.getReceiveMethod(),
+                        (requests, call) -> apis.queues()
+                                .streams()
+                                .receive(
+                                        requests,
+                                        CallContexts.of(call),
+                                        accounts.accountOf(call),
+                                        accounts.backlogOf(call))));
             case SchedulerServiceGrpc.SERVICE_NAME -> schedulerService(apis.scheduler());
             default -> List.of();
         };

@@ -93,9 +93,10 @@ record HttpTransport(
         var normalizer = new RequestNormalizer(settings.getParserSettings().getMaxHeaderCount());
         return BidiFlow.fromFlows(
                 Flow.of(SslTlsOutbound.class),
-                Flow.of(SessionBytes.class).mapConcat(received -> normalizer.normalize(received.bytes()).stream()
-                        .<SslTlsInbound>map(piece -> new SessionBytes(received.session(), piece))
-                        .toList()));
+                Flow.of(SessionBytes.class)
+                        .mapConcat(received -> normalizer.normalize(received.bytes()).stream()
+                                .<SslTlsInbound>map(piece -> new SessionBytes(received.session(), piece))
+                                .toList()));
     }
 
     private static BidiFlow<SslTlsOutbound, ByteString, ByteString, SessionBytes, NotUsed> encrypting(BrokerTls tls) {

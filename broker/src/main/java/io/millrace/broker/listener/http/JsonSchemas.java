@@ -66,19 +66,17 @@ final class JsonSchemas {
         if (field.isMapField()) {
             return mapOf(ofField(field.getMessageType().findFieldByName("value"), use));
         }
-        ObjectNode value =
-                switch (field.getType()) {
-                    case INT32, SINT32, SFIXED32 -> type("integer");
-                    case UINT32, FIXED32 -> type("integer").put("minimum", 0);
-                    case INT64, SINT64, SFIXED64 -> type("integer").put("format", "int64");
-                    case UINT64, FIXED64 ->
-                        type("integer").put("format", "int64").put("minimum", 0);
-                    case FLOAT, DOUBLE -> type("number");
-                    case BOOL -> type("boolean");
-                    case STRING, BYTES -> type("string");
-                    case ENUM -> enumOf(field.getEnumType().getValues());
-                    case MESSAGE, GROUP -> ofMessage(field.getMessageType(), use);
-                };
+        ObjectNode value = switch (field.getType()) {
+            case INT32, SINT32, SFIXED32 -> type("integer");
+            case UINT32, FIXED32 -> type("integer").put("minimum", 0);
+            case INT64, SINT64, SFIXED64 -> type("integer").put("format", "int64");
+            case UINT64, FIXED64 -> type("integer").put("format", "int64").put("minimum", 0);
+            case FLOAT, DOUBLE -> type("number");
+            case BOOL -> type("boolean");
+            case STRING, BYTES -> type("string");
+            case ENUM -> enumOf(field.getEnumType().getValues());
+            case MESSAGE, GROUP -> ofMessage(field.getMessageType(), use);
+        };
         if (field.isRepeated()) {
             return arrayOf(value);
         }

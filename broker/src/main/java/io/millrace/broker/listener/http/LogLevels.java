@@ -38,6 +38,7 @@ final class LogLevels {
      */
     record Change(
             @JsonProperty(value = "logger", required = true) @Nullable String logger,
+
             @JsonProperty(value = "level", required = true) @Nullable String level) {}
 
     /** Returns the loggers that have an explicit level. */

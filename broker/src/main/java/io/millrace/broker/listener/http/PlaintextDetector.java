@@ -12,8 +12,7 @@ final class PlaintextDetector {
     /** The content type of the record that starts a TLS handshake (RFC 8446, section 5.1). */
     static final byte HANDSHAKE = 0x16;
 
-    private static final ByteString RESPONSE = ByteString.fromString(
-            """
+    private static final ByteString RESPONSE = ByteString.fromString("""
             HTTP/1.1 400 Bad Request\r
             Content-Type: application/json\r
             Connection: close\r

@@ -29,9 +29,11 @@ final class ProbeEndpoints {
                 HttpEndpoint.get(
                         "/metrics",
                         request -> CompletableFuture.completedFuture(metrics(api.metrics(request.caller())))),
-                HttpEndpoint.get("/api/v1/health", request -> api.health(request.caller())
-                                .thenApply(report ->
-                                        Json.of(report.status() == HealthReport.Status.CRITICAL ? 503 : 200, report)))
+                HttpEndpoint.get(
+                                "/api/v1/health",
+                                request -> api.health(request.caller())
+                                        .thenApply(report -> Json.of(
+                                                report.status() == HealthReport.Status.CRITICAL ? 503 : 200, report)))
                         .returning(HealthReport.class));
     }
 

@@ -67,10 +67,13 @@ final class RecordEndpoints {
                         Fetched.class,
                         (request, caller) -> charged(
                                 apis, caller, account -> fetch(apis.fetch(), request.toBuilder(), caller, account))),
-                HttpEndpoint.query("/api/v1/actions/decode-payloads", request -> apis.schemas()
-                                .decodePayloads(
-                                        Json.read(request.body(), PayloadDecoder.Request.class), request.caller())
-                                .thenApply(Json::ok))
+                HttpEndpoint.query(
+                                "/api/v1/actions/decode-payloads",
+                                request -> apis.schemas()
+                                        .decodePayloads(
+                                                Json.read(request.body(), PayloadDecoder.Request.class),
+                                                request.caller())
+                                        .thenApply(Json::ok))
                         .returning(PayloadDecoder.Response.class));
         return Stream.concat(others, scheduled).toList();
     }

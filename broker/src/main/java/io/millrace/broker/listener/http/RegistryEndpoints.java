@@ -94,10 +94,18 @@ final class RegistryEndpoints {
             all.add(get("/mode" + scope, this::getMode));
             all.add(change(HttpMethods.PUT, "/config" + scope, request -> set(request, request.config())));
             all.add(change(HttpMethods.PUT, "/mode" + scope, request -> set(request, request.mode())));
-            all.add(change(HttpMethods.DELETE, "/config" + scope, request -> getConfig(request)
-                    .thenCompose(old -> alter(request, alteration(request).setResetCompatibility(true), old))));
-            all.add(change(HttpMethods.DELETE, "/mode" + scope, request -> getMode(request)
-                    .thenCompose(old -> alter(request, alteration(request).setResetMode(true), old))));
+            all.add(change(
+                    HttpMethods.DELETE,
+                    "/config" + scope,
+                    request -> getConfig(request)
+                            .thenCompose(
+                                    old -> alter(request, alteration(request).setResetCompatibility(true), old))));
+            all.add(change(
+                    HttpMethods.DELETE,
+                    "/mode" + scope,
+                    request -> getMode(request)
+                            .thenCompose(
+                                    old -> alter(request, alteration(request).setResetMode(true), old))));
         }
         return all;
     }
@@ -234,10 +242,12 @@ final class RegistryEndpoints {
         return list(request, listing(request).setLatestOnly(request.flag("latestOnly")))
                 .thenApply(versions -> {
                     Source<ByteString, ?> array = Source.from(request.page(versions))
-                            .mapAsync(1, listed -> find(request, listed.getSubject(), listed.getVersion())
-                                    .thenCompose(found -> toJson(request, found))
-                                    .thenApply(json -> ByteString.fromArrayUnsafe(Json.bytes(json)))
-                                    .exceptionally(RegistryEndpoints::skipDeleted))
+                            .mapAsync(
+                                    1,
+                                    listed -> find(request, listed.getSubject(), listed.getVersion())
+                                            .thenCompose(found -> toJson(request, found))
+                                            .thenApply(json -> ByteString.fromArrayUnsafe(Json.bytes(json)))
+                                            .exceptionally(RegistryEndpoints::skipDeleted))
                             .filter(ByteString::nonEmpty)
                             .intersperse(
                                     ByteString.fromString("["), ByteString.fromString(","), ByteString.fromString("]"));

@@ -216,9 +216,10 @@ public final class ClientConnectionRegistry {
 
     /** Describes a limit that is currently reached, if there is one. */
     public synchronized Optional<String> limitReached() {
-        return portLimit(bytesOfLatest).or(() -> byAddress.keySet().stream()
-                .flatMap(address -> addressLimit(address).stream())
-                .findAny());
+        return portLimit(bytesOfLatest)
+                .or(() -> byAddress.keySet().stream()
+                        .flatMap(address -> addressLimit(address).stream())
+                        .findAny());
     }
 
     /** Closes connections while the port has more than its file descriptors, which shrink when the logs need more. */

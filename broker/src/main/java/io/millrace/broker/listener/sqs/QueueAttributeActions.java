@@ -36,13 +36,19 @@ final class QueueAttributeActions {
 
     record GetQueueAttributesRequest(@Nullable String queueUrl, List<String> attributeNames) {}
 
-    record GetQueueAttributesResponse(@JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, String> attributes) {}
+    record GetQueueAttributesResponse(
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, String> attributes) {}
 
     record SetQueueAttributesRequest(@Nullable String queueUrl, Map<String, String> attributes) {}
 
-    record ListSourcesRequest(@Nullable String queueUrl, @Nullable Integer maxResults, @Nullable String nextToken) {}
+    record ListSourcesRequest(
+            @Nullable String queueUrl,
+            @Nullable Integer maxResults,
+            @Nullable String nextToken) {}
 
-    record ListSourcesResponse(@JsonProperty("queueUrls") List<String> queueUrls, @Nullable String nextToken) {}
+    record ListSourcesResponse(
+            @JsonProperty("queueUrls") List<String> queueUrls,
+            @Nullable String nextToken) {}
 
     private final Apis apis;
     private final QueueResolver queues;

@@ -86,7 +86,8 @@ final class QueueAttributes {
             @JsonProperty("deadLetterTargetArn") @Nullable String target,
             @JsonProperty("maxReceiveCount") @Nullable Object count) {}
 
-    private record AllowPolicy(@JsonProperty("redrivePermission") @Nullable String permission) {}
+    private record AllowPolicy(
+            @JsonProperty("redrivePermission") @Nullable String permission) {}
 
     private final String queue;
     private final Map<String, String> topicSettings = new TreeMap<>();

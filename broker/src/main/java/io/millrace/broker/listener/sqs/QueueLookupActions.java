@@ -13,11 +13,14 @@ final class QueueLookupActions {
     record GetQueueUrlResponse(String queueUrl) {}
 
     record ListQueuesRequest(
-            @Nullable String queueNamePrefix, @Nullable Integer maxResults, @Nullable String nextToken) {}
+            @Nullable String queueNamePrefix,
+            @Nullable Integer maxResults,
+            @Nullable String nextToken) {}
 
     /** SQS omits an empty list. */
     record ListQueuesResponse(
-            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> queueUrls, @Nullable String nextToken) {}
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> queueUrls,
+            @Nullable String nextToken) {}
 
     private final QueueResolver queues;
 

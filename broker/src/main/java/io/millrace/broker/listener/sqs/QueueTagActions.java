@@ -32,7 +32,8 @@ final class QueueTagActions {
 
     record ListQueueTagsRequest(@Nullable String queueUrl) {}
 
-    record ListQueueTagsResponse(@JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, String> tags) {}
+    record ListQueueTagsResponse(
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, String> tags) {}
 
     private final AdminApi admin;
     private final QueueResolver queues;

@@ -40,7 +40,8 @@ final class ReceiveAction {
             List<String> messageAttributeNames) {}
 
     /** SQS omits an empty list, and many programs test whether the member is present. */
-    record Response(@JsonInclude(JsonInclude.Include.NON_EMPTY) List<Received> messages) {}
+    record Response(
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Received> messages) {}
 
     record Received(
             String messageId,
@@ -49,6 +50,7 @@ final class ReceiveAction {
             @JsonProperty("MD5OfBody") String bodyMd5,
             @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, String> attributes,
             @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, MessageAttribute> messageAttributes,
+
             @JsonProperty("MD5OfMessageAttributes") @Nullable String attributesMd5) {}
 
     private final ShareApi shares;

@@ -36,8 +36,11 @@ final class SendActions {
             @Nullable String id,
             String messageId,
             @JsonProperty("MD5OfMessageBody") String bodyMd5,
+
             @JsonProperty("MD5OfMessageAttributes") @Nullable String attributesMd5,
+
             @JsonProperty("MD5OfMessageSystemAttributes") @Nullable String systemAttributesMd5,
+
             @Nullable String sequenceNumber) {}
 
     /** Where a message was stored: its partition and offset, or {@link #SCHEDULER} and its number there. */

@@ -59,8 +59,10 @@ final class SettleActions {
     }
 
     private SqsAction<?> single(String name, Operation operation) {
-        return SqsAction.change(name, Request.class, (request, call) -> queues.byUrl(request.queueUrl(), call)
-                .thenCompose(queue -> {
+        return SqsAction.change(
+                name,
+                Request.class,
+                (request, call) -> queues.byUrl(request.queueUrl(), call).thenCompose(queue -> {
                     Settlements settlements = new Settlements(queue, call);
                     CompletionStage<Void> settled = operation.apply(settlements, request);
                     settlements.start();
@@ -69,8 +71,10 @@ final class SettleActions {
     }
 
     private SqsAction<?> batch(String name, Operation operation) {
-        return SqsAction.change(name, BatchRequest.class, (request, call) -> queues.byUrl(request.queueUrl(), call)
-                .thenCompose(queue -> {
+        return SqsAction.change(
+                name,
+                BatchRequest.class,
+                (request, call) -> queues.byUrl(request.queueUrl(), call).thenCompose(queue -> {
                     SqsBatch.check(request.entries());
                     Settlements settlements = new Settlements(queue, call);
                     var response = SqsBatch.run(

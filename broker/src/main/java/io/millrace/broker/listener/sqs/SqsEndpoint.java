@@ -32,7 +32,9 @@ public final class SqsEndpoint {
     private static final String TARGET_PREFIX = "AmazonSQS.";
     private static final ContentType JSON = ContentTypes.parse("application/x-amz-json-1.0");
 
-    private record ErrorBody(@JsonProperty("__type") String type, @JsonProperty("message") String message) {}
+    private record ErrorBody(
+            @JsonProperty("__type") String type,
+            @JsonProperty("message") String message) {}
 
     private final Apis apis;
     private final boolean allowsChanges;
@@ -127,14 +129,13 @@ public final class SqsEndpoint {
 
     /** Returns the response for a request that the HTTP listener has refused with this status. */
     public static HttpResponse refusal(int status, String message) {
-        SqsError error =
-                switch (status) {
-                    case 401 -> SqsError.INVALID_CLIENT_TOKEN_ID;
-                    case 403 -> SqsError.ACCESS_DENIED;
-                    case 429 -> SqsError.REQUEST_THROTTLED;
-                    case 408, 503, 504 -> SqsError.SERVICE_UNAVAILABLE;
-                    default -> status < 500 ? SqsError.INVALID_PARAMETER_VALUE : SqsError.INTERNAL_FAILURE;
-                };
+        SqsError error = switch (status) {
+            case 401 -> SqsError.INVALID_CLIENT_TOKEN_ID;
+            case 403 -> SqsError.ACCESS_DENIED;
+            case 429 -> SqsError.REQUEST_THROTTLED;
+            case 408, 503, 504 -> SqsError.SERVICE_UNAVAILABLE;
+            default -> status < 500 ? SqsError.INVALID_PARAMETER_VALUE : SqsError.INTERNAL_FAILURE;
+        };
         return errorResponse(error.exception(status == 401 ? message + ". " + SqsCredentials.HINT : message));
     }
 

@@ -105,11 +105,13 @@ class ReceiveActionTest extends SqsTestBase {
 
     /** The first poll creates the group, in the command that starts its wait. */
     private static void awaitFirstPoll(String queue) {
-        Await.until("the poll waits", () -> QueueServiceGrpc.newBlockingStub(broker.channel())
-                .listShareGroups(ListShareGroupsRequest.getDefaultInstance())
-                .getGroupsList()
-                .stream()
-                .anyMatch(group -> group.getGroup().equals(queue)));
+        Await.until(
+                "the poll waits",
+                () -> QueueServiceGrpc.newBlockingStub(broker.channel())
+                        .listShareGroups(ListShareGroupsRequest.getDefaultInstance())
+                        .getGroupsList()
+                        .stream()
+                        .anyMatch(group -> group.getGroup().equals(queue)));
     }
 
     @Test
@@ -218,8 +220,9 @@ class ReceiveActionTest extends SqsTestBase {
                         List.of(".*"), List.of("color", "trace.id", "trace.span"),
                         List.of("trace.*"), List.of("trace.id", "trace.span"),
                         List.of("color", "trace", "missing"), List.of("color"))
-                .forEach((requested, expected) -> assertThat(receive(queue, request -> request.visibilityTimeout(0)
-                                        .messageAttributeNames(requested))
+                .forEach((requested, expected) -> assertThat(receive(
+                                        queue,
+                                        request -> request.visibilityTimeout(0).messageAttributeNames(requested))
                                 .get(0)
                                 .messageAttributes())
                         .containsOnlyKeys(expected));
@@ -228,8 +231,10 @@ class ReceiveActionTest extends SqsTestBase {
     @Test
     @SuppressWarnings("deprecation") // Celery and sqs-consumer send AttributeNames.
     void bothListsOfSystemAttributesApply() {
-        Message message = receive(queueWith("job"), request -> request.attributeNamesWithStrings("SenderId", "Policy")
-                        .messageSystemAttributeNamesWithStrings("SentTimestamp"))
+        Message message = receive(
+                        queueWith("job"),
+                        request -> request.attributeNamesWithStrings("SenderId", "Policy")
+                                .messageSystemAttributeNamesWithStrings("SentTimestamp"))
                 .get(0);
 
         assertThat(message.attributesAsStrings()).containsOnlyKeys("SenderId", "SentTimestamp");

@@ -86,10 +86,13 @@ class SendActionsTest extends SqsTestBase {
                 .stringValue("Root=1")
                 .build();
 
-        SendMessageResponse sent = send(queue, "grüße 😀", request -> request.messageGroupId("tenant")
-                .messageAttributes(
-                        Map.of("a", attribute("String", "ä"), "B", attribute("Number", "-1.5e3"), "c", binary))
-                .messageSystemAttributes(Map.of(MessageSystemAttributeNameForSends.AWS_TRACE_HEADER, trace)));
+        SendMessageResponse sent = send(
+                queue,
+                "grüße 😀",
+                request -> request.messageGroupId("tenant")
+                        .messageAttributes(
+                                Map.of("a", attribute("String", "ä"), "B", attribute("Number", "-1.5e3"), "c", binary))
+                        .messageSystemAttributes(Map.of(MessageSystemAttributeNameForSends.AWS_TRACE_HEADER, trace)));
 
         Record record = stored(queue, 0).get(0);
         assertThat(record.getValue()).isEqualTo(utf8("grüße 😀"));
@@ -231,13 +234,18 @@ class SendActionsTest extends SqsTestBase {
         assertFails(INVALID, () -> send(queue, "x", request -> request.messageGroupId("g")));
         assertFails(
                 INVALID,
-                () -> send(queue, "x", request -> request.messageGroupId("g")
-                        .messageDeduplicationId("a")
-                        .delaySeconds(1)));
+                () -> send(
+                        queue,
+                        "x",
+                        request -> request.messageGroupId("g")
+                                .messageDeduplicationId("a")
+                                .delaySeconds(1)));
         assertThat(assertFails(
                         "AWS.SimpleQueueService.UnsupportedOperation",
-                        () -> send("plain.fifo", "x", request -> request.messageGroupId("g")
-                                .messageDeduplicationId("a"))))
+                        () -> send(
+                                "plain.fifo",
+                                "x",
+                                request -> request.messageGroupId("g").messageDeduplicationId("a"))))
                 .hasMessageContaining("deduplication.header");
     }
 

@@ -10,8 +10,7 @@ import java.util.stream.Collectors;
  * writes.
  */
 public record BrokerConfig(int id, String text) {
-    private static final String TEMPLATE =
-            """
+    private static final String TEMPLATE = """
             # 'millrace quickstart' overwrites this file at each start. Edit a copy.%s
             millrace {
               broker-id = %s

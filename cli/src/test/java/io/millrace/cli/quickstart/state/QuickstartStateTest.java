@@ -17,9 +17,7 @@ class QuickstartStateTest {
 
     @Test
     void configurationOfRelease3IsUnderstood() {
-        BrokerConfig config = new BrokerConfig(
-                2,
-                """
+        BrokerConfig config = new BrokerConfig(2, """
                 # 'millrace quickstart' overwrites this file at each start. Edit a copy.
                 include required(file("/data/security/broker-2/security.conf"))
                 millrace {

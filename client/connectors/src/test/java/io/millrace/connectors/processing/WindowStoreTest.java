@@ -39,9 +39,11 @@ class WindowStoreTest {
                     .isEqualTo(onTime);
             store.advance(0, time);
             if (isLast || random.nextInt(8) == 0) {
-                store.flush(offset + 1, (updated, total) -> {}, (closed, total) -> assertThat(
-                                        results.put(closed, total.toUtf8()))
-                                .isNull())
+                store.flush(
+                                offset + 1,
+                                (updated, total) -> {},
+                                (closed, total) -> assertThat(results.put(closed, total.toUtf8()))
+                                        .isNull())
                         .forEach(change -> changelog.put(change.key(), change));
                 WindowStore restored = new WindowStore("changelog", WINDOWS, 1);
                 changelog.values().forEach(restored::restore);

@@ -41,6 +41,7 @@ public record Manifest(
     public record StoredFile(
             String sha256,
             long sizeBytes,
+
             @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable List<StoredFile> parts) {
         List<StoredFile> objects() {
             return parts == null ? List.of(this) : parts;
@@ -63,7 +64,9 @@ public record Manifest(
             StoredFile state,
             List<SavedTopic> topics,
             List<String> warnings,
+
             @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable StoredFile schemas,
+
             boolean transactional,
             @Nullable Map<String, String> defaults) {}
 

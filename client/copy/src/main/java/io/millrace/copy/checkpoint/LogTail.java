@@ -35,9 +35,11 @@ public record LogTail(TopicPartition partition, Log log, LongFunction<Bytes> fet
                 .withLinearizable(true)
                 .withIsolationLevel(IsolationLevel.READ_UNCOMMITTED);
         long topicId = Long.parseLong(partition.topic().getId());
-        return new LogTail(partition.name(), partition.log(), offset -> client.reader(
-                        partition.topic().getName(), partition.number())
-                .readBatches(topicId, offset, options));
+        return new LogTail(
+                partition.name(),
+                partition.log(),
+                offset -> client.reader(partition.topic().getName(), partition.number())
+                        .readBatches(topicId, offset, options));
     }
 
     /**

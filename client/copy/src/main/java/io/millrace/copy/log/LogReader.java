@@ -50,8 +50,12 @@ public final class LogReader {
             }
         };
         if (isSuperUser.get()) {
-            forEachBatch(partition, from, until, IsolationLevel.READ_COMMITTED, batch -> recordsOf(batch)
-                    .forEach(inRange));
+            forEachBatch(
+                    partition,
+                    from,
+                    until,
+                    IsolationLevel.READ_COMMITTED,
+                    batch -> recordsOf(batch).forEach(inRange));
             return;
         }
         scan(partition, from, until, offset -> {

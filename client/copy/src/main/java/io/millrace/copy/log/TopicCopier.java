@@ -93,9 +93,10 @@ public final class TopicCopier {
     /** Returns the id of each copy's source by name, also if the source has deleted that topic. */
     public Map<String, String> sourceIds() {
         Map<String, String> ids = new TreeMap<>();
-        existing.keySet().forEach(name -> originOf(name)
-                .filter(it -> it.cluster().equals(cluster))
-                .ifPresent(it -> ids.put(name, it.topicId())));
+        existing.keySet()
+                .forEach(name -> originOf(name)
+                        .filter(it -> it.cluster().equals(cluster))
+                        .ifPresent(it -> ids.put(name, it.topicId())));
         return ids;
     }
 

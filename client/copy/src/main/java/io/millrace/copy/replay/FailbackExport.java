@@ -64,9 +64,12 @@ public record FailbackExport(
         exportRecords(sink, new TakenOverMessages(fingerprints, state));
         ScheduledIds scheduled = new ScheduledIds(newPrimary);
         for (StateItem request : ScheduledMessages.onlyIn(state, takenOver)) {
-            ScheduledMessages.read(source, request, entry -> entry.getScheduled().getMessagesList().stream()
-                    .filter(it -> !scheduled.contains(it))
-                    .forEach(sink::addScheduled));
+            ScheduledMessages.read(
+                    source,
+                    request,
+                    entry -> entry.getScheduled().getMessagesList().stream()
+                            .filter(it -> !scheduled.contains(it))
+                            .forEach(sink::addScheduled));
         }
     }
 

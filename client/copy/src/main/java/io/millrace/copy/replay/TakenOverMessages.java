@@ -98,10 +98,13 @@ public final class TakenOverMessages {
         AtomicLong done = new AtomicLong();
         Tasks.inParallel(requests, request -> {
             ByteBuffer pairs = ByteBuffer.allocate(request.getIdsCount() * 2 * Long.BYTES);
-            ScheduledMessages.read(standby, request, entry -> entry.getScheduled()
-                    .getMessagesList()
-                    .forEach(it -> pairs.putLong(ScheduledMessages.numberOf(it.getId()))
-                            .putLong(fingerprintOf(it))));
+            ScheduledMessages.read(
+                    standby,
+                    request,
+                    entry -> entry.getScheduled()
+                            .getMessagesList()
+                            .forEach(it -> pairs.putLong(ScheduledMessages.numberOf(it.getId()))
+                                    .putLong(fingerprintOf(it))));
             pages.put(
                     KEY + epoch + " " + ScheduledMessages.topicOf(request) + ":" + request.getIds(0),
                     Base64.getEncoder().encodeToString(Arrays.copyOf(pairs.array(), pairs.position())));

@@ -57,10 +57,12 @@ final class CheckpointStore {
      */
     static Map<String, String> write(long epoch, Checkpoint checkpoint, Map<String, String> store) {
         Checkpoint.Builder stored = Checkpoint.newBuilder().setAtomic(checkpoint.getAtomic());
-        checkpoint.getTopicsList().forEach(it -> stored.addTopicsBuilder()
-                .setName(it.getName())
-                .setId(it.getId())
-                .addAllPartitions(it.getPartitionsList()));
+        checkpoint
+                .getTopicsList()
+                .forEach(it -> stored.addTopicsBuilder()
+                        .setName(it.getName())
+                        .setId(it.getId())
+                        .addAllPartitions(it.getPartitionsList()));
         checkpoint.getItemsList().stream()
                 .filter(it -> it.getKind() != StateItem.Kind.SECURITY)
                 .forEach(it -> stored.addItems(it.toBuilder().clearVersion()));

@@ -71,9 +71,11 @@ final class MissedRecords {
     void saveTails(Checkpoint checkpoint) {
         tails = Checkpoints.partitionsOf(checkpoint.getTopicsList()).stream()
                 .filter(it -> it.log().getTailCount() > 0)
-                .collect(Collectors.toMap(Key::of, it -> it.log().getTailList().stream()
-                        .map(batch -> RecordBatch.at(ByteStrings.toBytes(batch), 0))
-                        .toList()));
+                .collect(Collectors.toMap(
+                        Key::of,
+                        it -> it.log().getTailList().stream()
+                                .map(batch -> RecordBatch.at(ByteStrings.toBytes(batch), 0))
+                                .toList()));
     }
 
     /** Returns the batches of the tails that overlap a range, in order. {@code until} is exclusive. */

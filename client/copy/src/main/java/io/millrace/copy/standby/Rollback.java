@@ -74,10 +74,12 @@ record Rollback(SealedStandby standby, ClusterRole role, boolean keepsAll, Expor
 
         Checkpoint own = standby.readState();
         Map<String, Topic> copies = Checkpoints.topicsOf(own);
-        Checkpoint checkpoint = Checkpoints.withTopics(stored, topic -> Optional.ofNullable(copies.get(topic.getName()))
-                .flatMap(copy -> Origin.of(copy.getUuid(), standby.entries()))
-                .filter(origin -> origin.topicId().equals(topic.getId()))
-                .isPresent());
+        Checkpoint checkpoint = Checkpoints.withTopics(
+                stored,
+                topic -> Optional.ofNullable(copies.get(topic.getName()))
+                        .flatMap(copy -> Origin.of(copy.getUuid(), standby.entries()))
+                        .filter(origin -> origin.topicId().equals(topic.getId()))
+                        .isPresent());
         // A partition that was created after the checkpoint counts as empty in it, so all its transactions are
         // discarded.
         Map<TopicPartition, Log> logs = new HashMap<>(Maps.toMap(ends.keySet(), partition -> Log.getDefaultInstance()));
@@ -267,9 +269,12 @@ record Rollback(SealedStandby standby, ClusterRole role, boolean keepsAll, Expor
         long start = standby.startOf(partition);
         AtomicLong found = new AtomicLong(start);
         for (long until = copy.end(), step = 1; until > start && found.get() == start; until -= step, step *= 4) {
-            standby.forEachBatch(partition, Math.max(start, until - step), until, batch -> LogReader.recordsOf(
-                            RecordBatchFilter.without(batch, copy.discarded()))
-                    .forEach(record -> found.accumulateAndGet(record.offset() + 1, Math::max)));
+            standby.forEachBatch(
+                    partition,
+                    Math.max(start, until - step),
+                    until,
+                    batch -> LogReader.recordsOf(RecordBatchFilter.without(batch, copy.discarded()))
+                            .forEach(record -> found.accumulateAndGet(record.offset() + 1, Math::max)));
         }
         return new PartitionEnd(copy.end(), found.get(), copy.discarded());
     }

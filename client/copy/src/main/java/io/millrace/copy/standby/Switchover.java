@@ -461,14 +461,12 @@ record Switchover(SwitchedCluster here, String process) {
     }
 
     static void requireKind(ClusterRole role, Kind... allowed) {
-        String advice =
-                switch (role.kind()) {
-                    case PRIMARY, STANDBY -> "check the direction";
-                    case PROMOTING -> "finish the switch with 'millrace standby failover'";
-                    case DEMOTED ->
-                        "use 'millrace standby failback', or 'millrace standby resume' if it was not replaced";
-                    case FAILING_BACK -> "repeat 'millrace standby failback'";
-                };
+        String advice = switch (role.kind()) {
+            case PRIMARY, STANDBY -> "check the direction";
+            case PROMOTING -> "finish the switch with 'millrace standby failover'";
+            case DEMOTED -> "use 'millrace standby failback', or 'millrace standby resume' if it was not replaced";
+            case FAILING_BACK -> "repeat 'millrace standby failback'";
+        };
         refuseIf(
                 !List.of(allowed).contains(role.kind()),
                 "this cluster has the role " + describe(role) + ", not " + allowed[0] + "; " + advice);

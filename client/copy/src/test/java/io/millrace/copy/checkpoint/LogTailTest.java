@@ -82,8 +82,10 @@ class LogTailTest {
 
     private List<Long> copy(long from, Checkpoint.Log.Builder ends) {
         List<Long> offsets = new ArrayList<>();
-        new LogTail(new TopicPartition("t", 0), ends.build(), it -> log.ceilingEntry(it)
-                        .getValue())
+        new LogTail(
+                        new TopicPartition("t", 0),
+                        ends.build(),
+                        it -> log.ceilingEntry(it).getValue())
                 .forEachBatch(from, batch -> batch.records().forEach(it -> offsets.add(it.offset())));
         offsets.removeIf(offset -> offset < from);
         return offsets;

@@ -23,8 +23,9 @@ class PeerClientsTest {
             Properties properties = new Properties();
             properties.put("bootstrap.servers", "127.0.0.1:" + silent.getLocalPort());
             assertThatThrownBy(() -> PeerClients.connect(properties, Duration.ofMillis(300)))
-                    .isInstanceOfSatisfying(MillraceException.class, e -> assertThat(e.isRetriable())
-                            .isTrue());
+                    .isInstanceOfSatisfying(
+                            MillraceException.class,
+                            e -> assertThat(e.isRetriable()).isTrue());
         }
     }
 

@@ -294,9 +294,11 @@ final class GroupRequests {
                 new TreeMap<>(Comparator.<TopicIdPartition>comparingLong(TopicIdPartition::topicId)
                         .thenComparing(owned -> owned.partition().topic()));
         for (TopicIdPartition owned : partitions) {
-            topics.computeIfAbsent(owned, first -> TopicPartitions.newBuilder()
-                            .setTopic(first.partition().topic())
-                            .setTopicId(first.topicId()))
+            topics.computeIfAbsent(
+                            owned,
+                            first -> TopicPartitions.newBuilder()
+                                    .setTopic(first.partition().topic())
+                                    .setTopicId(first.topicId()))
                     .addPartitions(owned.partition().partition());
         }
         return topics.values().stream().map(TopicPartitions.Builder::build).toList();

@@ -75,25 +75,22 @@ public final class StatusTranslator {
     }
 
     private static MillraceException withoutDetails(Status status, HostPort address, boolean sent, Throwable thrown) {
-        ErrorCode errorCode =
-                switch (status.getCode()) {
-                    case UNAVAILABLE, CANCELLED, ABORTED ->
-                        sent ? ErrorCode.CONNECTION_LOST : ErrorCode.CONNECTION_FAILED;
-                    case DEADLINE_EXCEEDED -> sent ? ErrorCode.NO_RESPONSE : ErrorCode.CONNECTION_FAILED;
-                    case RESOURCE_EXHAUSTED -> ErrorCode.OVERLOADED;
-                    case INTERNAL, UNKNOWN -> sent ? ErrorCode.CONNECTION_LOST : ErrorCode.CONNECTION_FAILED;
-                    default -> ErrorCode.PROTOCOL_MISMATCH;
-                };
+        ErrorCode errorCode = switch (status.getCode()) {
+            case UNAVAILABLE, CANCELLED, ABORTED -> sent ? ErrorCode.CONNECTION_LOST : ErrorCode.CONNECTION_FAILED;
+            case DEADLINE_EXCEEDED -> sent ? ErrorCode.NO_RESPONSE : ErrorCode.CONNECTION_FAILED;
+            case RESOURCE_EXHAUSTED -> ErrorCode.OVERLOADED;
+            case INTERNAL, UNKNOWN -> sent ? ErrorCode.CONNECTION_LOST : ErrorCode.CONNECTION_FAILED;
+            default -> ErrorCode.PROTOCOL_MISMATCH;
+        };
         Map<String, String> metadata = new HashMap<>();
         metadata.put("address", address.toString());
-        String summary =
-                switch (errorCode) {
-                    case CONNECTION_FAILED -> "cannot connect to " + address;
-                    case CONNECTION_LOST -> "lost the connection to " + address + " before it responded";
-                    case NO_RESPONSE -> "timed out waiting for a response from " + address;
-                    case OVERLOADED -> address + " is overloaded";
-                    default -> address + " is not a compatible Millrace broker";
-                };
+        String summary = switch (errorCode) {
+            case CONNECTION_FAILED -> "cannot connect to " + address;
+            case CONNECTION_LOST -> "lost the connection to " + address + " before it responded";
+            case NO_RESPONSE -> "timed out waiting for a response from " + address;
+            case OVERLOADED -> address + " is overloaded";
+            default -> address + " is not a compatible Millrace broker";
+        };
         return new MillraceException(
                 errorCode, summary + ": " + detail(status, sent), metadata, errorCode.isOutcomeUnknown(), null, thrown);
     }

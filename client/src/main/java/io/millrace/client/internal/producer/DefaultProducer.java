@@ -155,11 +155,10 @@ public final class DefaultProducer implements Producer {
 
     @Override
     public CompletableFuture<List<SendResult>> sendBatch(List<ProducerRecord> records, BatchMode mode) {
-        List<SendFuture> completions =
-                switch (mode) {
-                    case ATOMIC -> sendAtomically(records);
-                    case PARTIAL -> sendEach(records);
-                };
+        List<SendFuture> completions = switch (mode) {
+            case ATOMIC -> sendAtomically(records);
+            case PARTIAL -> sendEach(records);
+        };
         List<CompletableFuture<SendResult>> results = completions.stream()
                 .map(completion -> completion.<SendResult>handle((metadata, thrown) -> thrown == null
                         ? new SendResult.Written(metadata)
@@ -446,8 +445,9 @@ public final class DefaultProducer implements Producer {
                 caller.checkFirstContact(sinceNanos);
                 topic = unknownTopic == null
                         ? caller.metadata().topic(name)
-                        : creationWait.backOff().thenCompose(elapsed -> caller.metadata()
-                                .topic(name));
+                        : creationWait
+                                .backOff()
+                                .thenCompose(elapsed -> caller.metadata().topic(name));
             } catch (TimeoutException e) {
                 if (unknownTopic != null) {
                     throw unknownTopic;

@@ -30,8 +30,9 @@ public record OffsetResetCaller(Function<ResetOffsetsRequest, ResetOffsetsRespon
         }
         Map<String, TopicPartitions.Builder> byTopic = new TreeMap<>();
         for (TopicPartition partition : new TreeSet<>(partitions)) {
-            byTopic.computeIfAbsent(partition.topic(), topic -> TopicPartitions.newBuilder()
-                            .setTopic(topic))
+            byTopic.computeIfAbsent(
+                            partition.topic(),
+                            topic -> TopicPartitions.newBuilder().setTopic(topic))
                     .addPartitions(partition.partition());
         }
         List<TopicPartitions> selected =

@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
  * @param tls null for plaintext
  * @param credentials null if the client has a certificate only, or does not authenticate
  */
-public record ClientSecurity(@Nullable ClientTls tls, @Nullable CredentialsProvider credentials) {
+public record ClientSecurity(
+        @Nullable ClientTls tls, @Nullable CredentialsProvider credentials) {
     public static final ClientSecurity PLAINTEXT = new ClientSecurity(null, null);
 
     /**

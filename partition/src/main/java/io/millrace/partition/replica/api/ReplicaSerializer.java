@@ -209,10 +209,11 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             if (!produced.duplicates().isEmpty() || produced.timings().isPresent()) {
                 ProducerWireFormat.putDuplicates(to, produced.duplicates());
             }
-            produced.timings().ifPresent(timings -> to.putLong(timings.proposedEpochNanos())
-                    .putLong(timings.commitNanos())
-                    .putLong(timings.fsyncDelayNanos())
-                    .putLong(timings.fsyncNanos()));
+            produced.timings()
+                    .ifPresent(timings -> to.putLong(timings.proposedEpochNanos())
+                            .putLong(timings.commitNanos())
+                            .putLong(timings.fsyncDelayNanos())
+                            .putLong(timings.fsyncNanos()));
         } else if (message instanceof PartitionReply.SequenceRejected refused) {
             to.putLong(refused.requestId());
             ProducerWireFormat.putProducerBatch(to, refused.batch());

@@ -246,8 +246,14 @@ public final class ReplicaCompaction {
         if (finished.changed() && lastCheck != null) {
             onCheck(lastCheck);
         } else if (failure != null && !wasCancelled) {
-            LogCorruption.find(failure).ifPresentOrElse(replica::onCorruption, () -> actor.getLog()
-                    .warn("{} cannot compact its log and will retry: {}", replica.id(), failure.toString()));
+            LogCorruption.find(failure)
+                    .ifPresentOrElse(
+                            replica::onCorruption,
+                            () -> actor.getLog()
+                                    .warn(
+                                            "{} cannot compact its log and will retry: {}",
+                                            replica.id(),
+                                            failure.toString()));
         }
     }
 

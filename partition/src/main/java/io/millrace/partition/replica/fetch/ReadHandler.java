@@ -118,9 +118,11 @@ public final class ReadHandler {
     /** A fetch whose gate has refused the records that were loaded for it. */
     private record FetchRefused(Fetch fetch) implements Internal {}
 
-    private record FetchRead(Fetch fetch, LogSlice batches, @Nullable Throwable failure) implements Internal {}
+    private record FetchRead(
+            Fetch fetch, LogSlice batches, @Nullable Throwable failure) implements Internal {}
 
-    private record CompactedRead(Fetch fetch, LogSlice batches, @Nullable Throwable failure) implements Internal {}
+    private record CompactedRead(
+            Fetch fetch, LogSlice batches, @Nullable Throwable failure) implements Internal {}
 
     /** The end of a request to the remote log. {@code continuation} runs on the actor. */
     private record RemoteRead(Runnable continuation) implements Internal {}
@@ -650,8 +652,9 @@ public final class ReadHandler {
         if (!replica.isServing() && LogCorruption.find(failure).isEmpty()) {
             return rejection(requestId); // the log may have been truncated, replaced or closed during the read
         }
-        LogCorruption.find(failure).ifPresentOrElse(replica::onCorruption, () -> actor.getLog()
-                .error("{} cannot read {}", id, subject, failure));
+        LogCorruption.find(failure)
+                .ifPresentOrElse(
+                        replica::onCorruption, () -> actor.getLog().error("{} cannot read {}", id, subject, failure));
         return new PartitionReply.ReplicaFailed(
                 requestId, "cannot read the log: " + (failure == null ? "" : failure.getMessage()));
     }

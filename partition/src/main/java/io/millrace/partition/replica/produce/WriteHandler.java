@@ -394,8 +394,9 @@ public final class WriteHandler {
     /** Fails all requests because the replica has stopped. */
     public void onStopped(String reason) {
         fence.abandon();
-        proposals.abandonAll(WriteHandler::respondOutcomeUnknown, produce -> produce.replyTo()
-                .tell(new PartitionReply.ReplicaFailed(produce.requestId(), reason)));
+        proposals.abandonAll(
+                WriteHandler::respondOutcomeUnknown,
+                produce -> produce.replyTo().tell(new PartitionReply.ReplicaFailed(produce.requestId(), reason)));
         reportQueuedBytes();
     }
 

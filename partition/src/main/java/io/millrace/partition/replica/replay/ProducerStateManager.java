@@ -51,11 +51,14 @@ public final class ProducerStateManager {
     private record ReadyToLoad(int generation, long lastIndex, Optional<Snapshot> logStart) implements Event {}
 
     private record Loaded(
-            int generation, ProducerSnapshotStore.@Nullable Snapshot snapshot, @Nullable Throwable failure)
-            implements Event {}
+            int generation,
+            ProducerSnapshotStore.@Nullable Snapshot snapshot,
+            @Nullable Throwable failure) implements Event {}
 
-    private record Read(int generation, @Nullable ReplayedEntries found, @Nullable Throwable failure)
-            implements Event {}
+    private record Read(
+            int generation,
+            @Nullable ReplayedEntries found,
+            @Nullable Throwable failure) implements Event {}
 
     /** It is time to check again whether a stored state of this size fits into memory. */
     private record CheckMemory(int generation, long bytes) implements Event {}

@@ -14,7 +14,11 @@ import org.jspecify.annotations.Nullable;
  * @param headers the headers in the producer's order
  */
 public record StoredRecord(
-        long offset, long timestampMillis, @Nullable Bytes key, @Nullable Bytes value, List<Header> headers) {
+        long offset,
+        long timestampMillis,
+        @Nullable Bytes key,
+        @Nullable Bytes value,
+        List<Header> headers) {
     /** Copies the header list unless it is already immutable. */
     public StoredRecord {
         headers = List.copyOf(headers);

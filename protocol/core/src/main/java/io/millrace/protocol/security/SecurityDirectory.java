@@ -35,8 +35,7 @@ public final class SecurityDirectory {
     private static final Pattern USER_NAME = Pattern.compile("[A-Za-z0-9._@-]{1,128}");
     private static final String CA = "ca.pem";
     private static final String CA_KEY = "ca-key.pem";
-    private static final String SETTINGS =
-            """
+    private static final String SETTINGS = """
             # The security settings of a Millrace broker. File names are relative to this file.
             # Pass this file with --config, or add this line to your own configuration file:
             #   include required(file("/PATH/TO/security.conf"))

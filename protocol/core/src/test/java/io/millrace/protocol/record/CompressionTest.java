@@ -107,8 +107,10 @@ class CompressionTest {
         BatchLayout.putInt(wrongCount, BatchLayout.RECORD_COUNT, 2);
         BatchLayout.putInt(wrongCount, BatchLayout.LAST_OFFSET_DELTA, 1);
 
-        assertRejected(Reason.BAD_LENGTH, () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(wrongCount)), 0)
-                .validateRecords());
+        assertRejected(
+                Reason.BAD_LENGTH,
+                () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(wrongCount)), 0)
+                        .validateRecords());
     }
 
     private static void assertRejected(Reason reason, Runnable read) {

@@ -63,8 +63,9 @@ class RecordBatchCorruptionTest {
         for (int size = RecordBatch.HEADER_SIZE; size < batch.size(); size++) {
             byte[] truncated = batch.slice(0, size).toByteArray();
             BatchLayout.putInt(truncated, BatchLayout.BATCH_LENGTH, size - BatchLayout.LENGTH_OVERHEAD);
-            assertReason(Reason.BAD_CRC, () -> RecordBatch.at(Bytes.wrap(truncated), 0)
-                    .validate());
+            assertReason(
+                    Reason.BAD_CRC,
+                    () -> RecordBatch.at(Bytes.wrap(truncated), 0).validate());
             // With a recomputed checksum, record validation still fails.
             Samples.withValidCrc(truncated);
             assertThatThrownBy(() -> RecordBatch.at(Bytes.wrap(truncated), 0).validateRecords())
@@ -193,8 +194,10 @@ class RecordBatchCorruptionTest {
             byte[] corrupted = batch.toByteArray();
             Varint.write(corrupted, secondDeltaAt, delta);
             assertThat(Varint.sizeOf(delta)).isEqualTo(10);
-            assertReason(Reason.BAD_TIMESTAMP, () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(corrupted)), 0)
-                    .validateRecords());
+            assertReason(
+                    Reason.BAD_TIMESTAMP,
+                    () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(corrupted)), 0)
+                            .validateRecords());
         }
     }
 
@@ -204,8 +207,9 @@ class RecordBatchCorruptionTest {
                 .toByteArray();
         Arrays.fill(batch, TIMESTAMP_DELTA_AT, TIMESTAMP_DELTA_AT + 9, (byte) 0x80);
         batch[TIMESTAMP_DELTA_AT + 9] = 2;
-        assertReason(Reason.BAD_VARINT, () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(batch)), 0)
-                .validateRecords());
+        assertReason(
+                Reason.BAD_VARINT,
+                () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(batch)), 0).validateRecords());
     }
 
     @Test
@@ -215,18 +219,22 @@ class RecordBatchCorruptionTest {
 
         byte[] headers = two.toByteArray();
         headers[HEADER_COUNT_AT] = varint(1);
-        assertReason(Reason.BAD_COUNT, () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(headers)), 0)
-                .validateRecords());
+        assertReason(
+                Reason.BAD_COUNT,
+                () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(headers)), 0)
+                        .validateRecords());
 
         byte[] value = two.toByteArray();
         value[VALUE_LENGTH_AT] = varint(3);
-        assertReason(Reason.BAD_LENGTH, () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(value)), 0)
-                .validateRecords());
+        assertReason(
+                Reason.BAD_LENGTH,
+                () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(value)), 0).validateRecords());
 
         byte[] count = two.toByteArray();
         count[HEADER_COUNT_AT] = (byte) 0x80; // The varint continues into the length of the next record.
-        assertReason(Reason.BAD_LENGTH, () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(count)), 0)
-                .validateRecords());
+        assertReason(
+                Reason.BAD_LENGTH,
+                () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(count)), 0).validateRecords());
     }
 
     @Test
@@ -265,8 +273,10 @@ class RecordBatchCorruptionTest {
         for (byte corruption : new byte[] {varint(-1), varint(-2), varint(1), varint(3), varint(63), (byte) 0x80}) {
             byte[] batch = oneHeader.toByteArray();
             batch[valueLengthAt] = corruption;
-            assertReason(Reason.BAD_LENGTH, () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(batch)), 0)
-                    .validateRecords());
+            assertReason(
+                    Reason.BAD_LENGTH,
+                    () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(batch)), 0)
+                            .validateRecords());
         }
     }
 

@@ -40,8 +40,9 @@ class CacheBudgetTest {
             cache.append(ENTRIES.subList(0, 10));
         }
         assertThat(budget.sizeBytes()).isGreaterThan(TOTAL);
-        assertThat(caches).allSatisfy(cache -> assertThat(cache.read(1, 10, 10_000))
-                .hasValueSatisfying(entries -> assertThat(entries).hasSize(10)));
+        assertThat(caches)
+                .allSatisfy(cache -> assertThat(cache.read(1, 10, 10_000))
+                        .hasValueSatisfying(entries -> assertThat(entries).hasSize(10)));
         caches.forEach(cache -> cache.pinFrom(11));
         assertThat(budget.sizeBytes()).isBetween(1L, TOTAL);
         caches.forEach(EntryCache::clear);

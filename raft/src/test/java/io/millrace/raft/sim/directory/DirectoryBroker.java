@@ -393,9 +393,12 @@ public final class DirectoryBroker {
         public void sendRaftMessage(MemberId to, GroupKey address, Message message) {
             DirectoryBroker peer = cluster.broker(to.brokerId());
             if (isReachable(peer.id) && !isMuted && !peer.isMuted) {
-                peer.running().after(random.nextLong(DELAY_MICROS_MAX), () -> peer.member(to.group())
-                        .filter(member -> member.address().equals(address))
-                        .ifPresent(member -> member.tell(new RaftCommand.Deliver(message))));
+                peer.running()
+                        .after(
+                                random.nextLong(DELAY_MICROS_MAX),
+                                () -> peer.member(to.group())
+                                        .filter(member -> member.address().equals(address))
+                                        .ifPresent(member -> member.tell(new RaftCommand.Deliver(message))));
             }
         }
     }

@@ -145,8 +145,11 @@ public final class GroupRecoverySimulation implements DirectoryCluster.Applicati
     private void recover() {
         Generation old = latest.generation();
         latest = new View(old, true, latest.rebuilding());
-        await("the replicas stop", () -> reachable().stream()
-                .allMatch(broker -> runOf(broker).filter(Run::isSuspended).isPresent()));
+        await(
+                "the replicas stop",
+                () -> reachable().stream()
+                        .allMatch(
+                                broker -> runOf(broker).filter(Run::isSuspended).isPresent()));
         DirectoryBroker source = reachable().stream()
                 .max(Comparator.comparing((DirectoryBroker broker) ->
                                 lastOf(logOf(broker)).term())
@@ -199,8 +202,11 @@ public final class GroupRecoverySimulation implements DirectoryCluster.Applicati
         long before = latest.generation().committed().size();
         await("the group commits", () -> latest.generation().committed().size() > before + 3);
         isWriting = false;
-        await("all brokers vote", () -> cluster.brokers().stream()
-                .allMatch(broker -> runOf(broker).filter(Run::hasCaughtUp).isPresent()));
+        await(
+                "all brokers vote",
+                () -> cluster.brokers().stream()
+                        .allMatch(
+                                broker -> runOf(broker).filter(Run::hasCaughtUp).isPresent()));
         isWriting = true;
         latest = new View(latest.generation(), false, false);
     }

@@ -83,9 +83,11 @@ public class MillraceLoadClient implements LoadClient {
     public Receiver receive(String topic, int partitions, IntConsumer handler) {
         Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withPollRecordsMax(POLL_RECORDS_MAX));
         consumer.assign(consumer.partitionsOf(topic));
-        return new PollingThread(consumer, wait -> consumer.poll(wait)
-                .forEach(record ->
-                        handler.accept(Objects.requireNonNull(record.value()).size())));
+        return new PollingThread(
+                consumer,
+                wait -> consumer.poll(wait)
+                        .forEach(record -> handler.accept(
+                                Objects.requireNonNull(record.value()).size())));
     }
 
     @Override
@@ -130,9 +132,11 @@ public class MillraceLoadClient implements LoadClient {
                                 topic, Bytes.utf8("key-" + key), Bytes.wrap(DeliveryScenario.valueOf(number))),
                         (position, failure) -> {}),
                 producer,
-                new PollingThread(consumer, wait -> consumer.poll(wait)
-                        .forEach(record -> handler.accept(DeliveryScenario.numberOf(
-                                Objects.requireNonNull(record.value()).toByteArray())))));
+                new PollingThread(
+                        consumer,
+                        wait -> consumer.poll(wait)
+                                .forEach(record -> handler.accept(DeliveryScenario.numberOf(
+                                        Objects.requireNonNull(record.value()).toByteArray())))));
     }
 
     @Override

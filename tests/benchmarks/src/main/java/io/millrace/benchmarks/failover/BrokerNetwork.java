@@ -14,13 +14,11 @@ record BrokerNetwork(int size, boolean namespaces, Path log) {
     void create() throws IOException {
         run("ip link set lo up; ip link add br0 up type bridge; ip address add 10.55.0.254/24 dev br0");
         for (int id = 1; id <= size; id++) {
-            run(
-                    """
+            run("""
                 ip netns add broker#; ip link add veth# up master br0 type veth peer name eth0 netns broker#
                 ip -n broker# address add 10.55.0.#/24 dev eth0
                 ip -n broker# link set eth0 up; ip -n broker# link set lo up
-                """
-                            .replace("#", "" + id));
+                """.replace("#", "" + id));
         }
     }
 

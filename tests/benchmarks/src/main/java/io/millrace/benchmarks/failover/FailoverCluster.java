@@ -102,8 +102,7 @@ final class FailoverCluster implements AutoCloseable {
         String quorum = network.size() == 1
                 ? "bootstrap-delay = 0"
                 : "seeds = [\"" + seeds + "\"], metadata-voters = [1, 2, 3]";
-        String settings =
-                """
+        String settings = """
                 millrace {
                   broker-id = %1$d, data-dir = "%2$s/broker-%1$d"
                   client { host = "%3$s", port = %4$d }
@@ -111,8 +110,7 @@ final class FailoverCluster implements AutoCloseable {
                   cluster { host = "%3$s", port = %6$d, replication-port = %7$d }
                   cluster { %8$s }
                 }
-                """
-                        .formatted(id, data, network.host(id), port, port + 10, port + 20, port + 30, quorum);
+                """.formatted(id, data, network.host(id), port, port + 10, port + 20, port + 30, quorum);
         String security = secure
                 ? "include required(file(\"" + data + "/security/broker-" + id + "/security.conf\"))\n"
                 : "millrace.security.allow-insecure = true\n";

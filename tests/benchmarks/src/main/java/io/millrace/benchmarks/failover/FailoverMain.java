@@ -43,8 +43,7 @@ import picocli.CommandLine.Option;
         showDefaultValues = true,
         description = "Measures how long clients wait after a fault. The victim is the controller in the first run,"
                 + " the lowest address in the second, and another broker in later runs.",
-        footer =
-                """
+        footer = """
 
                 Faults:
                   crash, idle-crash  kill -9 under load, or after 12 s without writes
@@ -320,8 +319,8 @@ final class FailoverMain implements Callable<Integer> {
     private String createTopic(Admin admin, int victim) throws Exception {
         String topic = "failover-" + UUID.randomUUID();
         Map<Integer, List<Integer>> replicas = new TreeMap<>();
-        FailoverLoad.PARTITIONS.forEach(
-                i -> replicas.put(i, List.of(after(victim, i), after(victim, i + 1), after(victim, i + 2))));
+        FailoverLoad.PARTITIONS.forEach(i ->
+                replicas.put(i, List.of(after(victim, i), after(victim, i + 1), after(victim, i + 2))));
         await("the preferred leaders", () -> {
             if (!admin.listTopics().names().get().contains(topic)) {
                 admin.createTopics(List.of(new NewTopic(topic, replicas))).all().get();

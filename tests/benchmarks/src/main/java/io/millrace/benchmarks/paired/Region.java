@@ -45,8 +45,7 @@ final class Region implements AutoCloseable {
     /** Starts the brokers without waiting for them. */
     void start(Path data, DelayProxy proxy) throws IOException {
         for (int id = 1; id <= ServerCluster.COUNT; id++) {
-            String settings =
-                    """
+            String settings = """
                     millrace {
                       broker-id = %1$d, data-dir = "%2$s/broker-%1$d"
                       client { host = "%3$s", port = %4$d }
@@ -55,18 +54,17 @@ final class Region implements AutoCloseable {
                       cluster { seeds = ["%8$s"], metadata-voters = [1, 2, 3], bootstrap-delay = 0 }
                       listeners.remote { port = %9$d, advertised-port = %10$d }
                     }
-                    """
-                            .formatted(
-                                    id,
-                                    data,
-                                    host,
-                                    port(Port.CLIENT, id),
-                                    port(Port.HTTP, id),
-                                    port(Port.CLUSTER, id),
-                                    port(Port.REPLICATION, id),
-                                    addresses(Port.HTTP).replace(",", "\", \""),
-                                    port(Port.REMOTE, id),
-                                    port(Port.PROXY, id));
+                    """.formatted(
+                            id,
+                            data,
+                            host,
+                            port(Port.CLIENT, id),
+                            port(Port.HTTP, id),
+                            port(Port.CLUSTER, id),
+                            port(Port.REPLICATION, id),
+                            addresses(Port.HTTP).replace(",", "\", \""),
+                            port(Port.REMOTE, id),
+                            port(Port.PROXY, id));
             Path file = Files.writeString(data.resolve(id + ".conf"), settings);
             processes.start(command("broker", "start", "--config=" + file), logs.resolve("broker-" + id + ".log"));
             proxy.forward(

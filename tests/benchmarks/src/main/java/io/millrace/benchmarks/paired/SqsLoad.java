@@ -169,8 +169,9 @@ final class SqsLoad implements AutoCloseable {
 
     private void delete(List<Message> messages) {
         if (messages.size() == 1) {
-            anyClient().deleteMessage(it -> it.queueUrl(url)
-                    .receiptHandle(messages.get(0).receiptHandle()));
+            anyClient()
+                    .deleteMessage(
+                            it -> it.queueUrl(url).receiptHandle(messages.get(0).receiptHandle()));
             return;
         }
         var entries = IntStream.range(0, messages.size())

@@ -13,13 +13,11 @@ final class BarChart {
     private static final int BAR_WIDTH_MAX = 105;
     private static final int LINE_HEIGHT = 18;
 
-    private static final String TITLE =
-            """
+    private static final String TITLE = """
             <g transform="translate(%d %d)"><text font-size="14" font-weight="bold">%s</text>
             <text y="16" fill="#59636e">%s</text>
             """;
-    private static final String BAR =
-            """
+    private static final String BAR = """
             <g transform="translate(117 %d)"><text x="-117">%s</text><rect y="-11" width="%.1f" height="14" fill="%s"/>
             <path d="M%.1f -4H%.1f" stroke="#1f2328"/><text x="%6$.1f" dx="5">%s</text></g>
             """;
@@ -55,18 +53,14 @@ final class BarChart {
     }
 
     String svg() {
-        return String.format(
-                Locale.ROOT,
-                """
+        return String.format(Locale.ROOT, """
             <svg xmlns="http://www.w3.org/2000/svg" width="910" viewBox="0 0 910 %d"
              font-family="Helvetica, Arial, sans-serif" font-size="12" fill="#1f2328">
             <rect width="100%%" height="100%%" fill="white"/>
             <text x="14" y="24">Medians and ranges, with servers and client on one machine.
             Millrace fsyncs before it acknowledges. Kafka and NATS do so only where marked.</text>
             %s</svg>
-            """,
-                height,
-                body);
+            """, height, body);
     }
 
     private void append(String element, Object... arguments) {

@@ -71,8 +71,7 @@ final class LoadChart {
             <text x="14" y="22" font-size="12">From publisher to handler, against the load in messages/s. CPU and RSS
             are those of all three servers. The last point of a line is saturation.</text>
             %s</svg>
-            """
-                .formatted(chart.body);
+            """.formatted(chart.body);
     }
 
     private void addLegend(Results results) {

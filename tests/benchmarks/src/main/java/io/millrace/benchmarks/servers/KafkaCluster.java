@@ -183,8 +183,7 @@ public final class KafkaCluster implements ServerCluster {
                 min.insync.replicas=2
                 offsets.topic.replication.factor=3
                 transaction.state.log.replication.factor=3
-                """
-                .formatted(
+                """.formatted(
                         id, voters, host, basePort + id - 1, host, controllerPort(id), directory.resolve("data-" + id));
     }
 

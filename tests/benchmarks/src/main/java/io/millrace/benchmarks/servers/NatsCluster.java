@@ -77,8 +77,7 @@ public final class NatsCluster implements ServerCluster {
                 max_pending: 1GB
                 jetstream { store_dir: "%s"%s }
                 cluster { name: bench, listen: "127.0.0.1:%d", routes: [%s] }
-                """
-                .formatted(
+                """.formatted(
                         id,
                         basePort + id - 1,
                         directory.resolve("data-" + id),

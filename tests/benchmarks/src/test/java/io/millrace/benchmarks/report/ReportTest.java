@@ -13,8 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class ReportTest {
-    private static final String TEMPLATE =
-            """
+    private static final String TEMPLATE = """
             !conditions
             !table | first | millrace | millrace / kafka
             !row | Rate | writes | records/s
@@ -38,9 +37,7 @@ class ReportTest {
 
     @Test
     void pageNamesFailedSuitesAndKeepsTheirRows() {
-        assertThat(report.page())
-                .isEqualTo(
-                        """
+        assertThat(report.page()).isEqualTo("""
             - **`second` is incomplete: failed.**
             - Kafka 4
             | Case | millrace | millrace / kafka |

@@ -49,19 +49,15 @@ final class AttackedCluster implements AutoCloseable {
     private final List<Producer> producers = new ArrayList<>();
 
     AttackedCluster(Path directory) throws IOException {
-        processes = new ProcessCluster(
-                directory,
-                BROKERS.size(),
-                id ->
-                        """
+        processes =
+                new ProcessCluster(directory, BROKERS.size(), id -> """
                 millrace {
                   client.receive-timeout = %1$s
                   cluster.receive-timeout = %1$s
                   cluster.metadata-voters = [1]
                   leader-balance.enabled = off
                 }
-                """
-                                .formatted(id == VICTIM ? "9 minutes" : "2 s"));
+                """.formatted(id == VICTIM ? "9 minutes" : "2 s"));
     }
 
     void start() throws IOException {

@@ -34,12 +34,10 @@ class ConnectionSizeTest {
     @ValueSource(strings = {"auto", "jdk"})
     void chargeIsCloseToTheHeapThatAConnectionTakes(String provider) throws Exception {
         int plainPort = Ports.reserveOne();
-        String settings =
-                """
+        String settings = """
                 millrace.security.tls.provider = %s
                 millrace.listeners.plain { port = %d, security-protocol = SASL_PLAINTEXT }
-                """
-                        .formatted(provider, plainPort);
+                """.formatted(provider, plainPort);
         try (ProcessCluster processes = ProcessCluster.secure(directory, 1, id -> settings)) {
             cluster = processes;
             cluster.start(1, "-Xmx512m -XX:MarkSweepDeadRatio=0 " + BrokerMemory.JAVA_OPTIONS);

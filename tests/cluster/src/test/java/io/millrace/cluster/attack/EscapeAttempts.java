@@ -119,8 +119,9 @@ final class EscapeAttempts {
             Session session = eve.session(List.of(connection)).set("batch", batch);
             assertThat(sendBatch(session).refusal()).isEmpty();
             for (int i = 0; i < 5; i++) {
-                sendBatch(session).refusal().ifPresent(error -> assertThat(error)
-                        .startsWith("QUOTA_EXCEEDED"));
+                sendBatch(session)
+                        .refusal()
+                        .ifPresent(error -> assertThat(error).startsWith("QUOTA_EXCEEDED"));
             }
         }
         long stored = admin.reader("mallory.snappy", 0).offsets().join().latest() / Batches.ZERO_RECORDS;
@@ -203,18 +204,23 @@ final class EscapeAttempts {
                 .toList();
         try {
             Session session = eve.session(connections);
-            Await.until("the topic exists", () -> session.send("grpc/CreateTopic", "name = " + topic)
-                    .isAccepted());
-            Await.until("a transaction is open", () -> session.send("kafka/InitProducerId", FULL_TRANSACTION)
-                    .then(producer -> addPartition(session, topic))
-                    .isAccepted());
+            Await.until(
+                    "the topic exists",
+                    () -> session.send("grpc/CreateTopic", "name = " + topic).isAccepted());
+            Await.until(
+                    "a transaction is open",
+                    () -> session.send("kafka/InitProducerId", FULL_TRANSACTION)
+                            .then(producer -> addPartition(session, topic))
+                            .isAccepted());
             admin.security().alterQuota(Principal.user(FULL_USER), ONE_BYTE_OF_STORAGE);
             for (TenantConnection connection : connections) {
-                Await.until("the quota is used up", () -> eve.session(List.of(connection))
-                        .send("grpc/Produce", "topic = " + topic)
-                        .refusal()
-                        .orElse("")
-                        .startsWith("STORAGE_QUOTA_EXCEEDED"));
+                Await.until(
+                        "the quota is used up",
+                        () -> eve.session(List.of(connection))
+                                .send("grpc/Produce", "topic = " + topic)
+                                .refusal()
+                                .orElse("")
+                                .startsWith("STORAGE_QUOTA_EXCEEDED"));
             }
             long endOffset = endOffsetOf(topic);
 

@@ -162,8 +162,10 @@ class HostileTenantTest {
             if (!sequences.isEmpty()) {
                 step("the preparation of the sequences", sequenceAttacks::prepare);
             }
-            stepIfSelected("escape/waiting-fetches", () -> new WaitingFetches(eve, cluster.processes())
-                    .assertLargeWriteSucceeds(admin, cluster.clientOf(QUIET_USER)));
+            stepIfSelected(
+                    "escape/waiting-fetches",
+                    () -> new WaitingFetches(eve, cluster.processes())
+                            .assertLargeWriteSucceeds(admin, cluster.clientOf(QUIET_USER)));
             stepIfSelected("escape/rights", escapes::divertDeadLetters);
             stepIfSelected("escape/storage", escapes::assertStorageQuotaStopsEmptyTransactions);
             stepIfSelected("escape/backup", escapes::padSettingThatBackupsParse);

@@ -258,14 +258,16 @@ class SecureClusterTest {
                     Consumer consumer = alice.newConsumer()) {
                 consumer.assign(consumer.partitionsOf("orders"));
                 consumer.assignment().forEach(partition -> consumer.seek(partition, 0));
-                Await.until("alice reads", () -> !consumer.poll(Duration.ofMillis(100))
-                        .isEmpty());
+                Await.until(
+                        "alice reads",
+                        () -> !consumer.poll(Duration.ofMillis(100)).isEmpty());
 
                 elsewhere.security().deleteAcls(read);
 
                 assertThatThrownBy(() -> consumer.poll(Await.TIMEOUT))
-                        .isInstanceOfSatisfying(MillraceException.class, e -> assertThat(e.errorCode())
-                                .isEqualTo(ErrorCode.NOT_AUTHORIZED));
+                        .isInstanceOfSatisfying(
+                                MillraceException.class,
+                                e -> assertThat(e.errorCode()).isEqualTo(ErrorCode.NOT_AUTHORIZED));
             }
         }
     }

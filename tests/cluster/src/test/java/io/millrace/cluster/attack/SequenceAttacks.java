@@ -92,12 +92,13 @@ final class SequenceAttacks {
     }
 
     private Reply writeInNewTransaction(Session session, int repetition, int partitions) {
-        return session.send("kafka/InitProducerId").then(producer -> session.set("batch", firstBatch(producer, true))
-                .send(
-                        "kafka/Produce",
-                        SMALLEST.withCount("partition_data", partitions),
-                        "transactional_id = eve.{n}.0",
-                        "topic_id = eve.ledger"));
+        return session.send("kafka/InitProducerId")
+                .then(producer -> session.set("batch", firstBatch(producer, true))
+                        .send(
+                                "kafka/Produce",
+                                SMALLEST.withCount("partition_data", partitions),
+                                "transactional_id = eve.{n}.0",
+                                "topic_id = eve.ledger"));
     }
 
     private Reply readBacklogWithFairness(Session session, int repetition, int credits) {

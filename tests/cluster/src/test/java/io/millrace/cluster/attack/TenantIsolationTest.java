@@ -141,8 +141,10 @@ class TenantIsolationTest {
         PartitionReader reader = eve.reader("eve.search", 0);
 
         flood(100, () -> assertThat(reader.offsetForTimestamp(now + 15).join()).hasValue(15));
-        flood(32, () -> reader.fetch(15, FetchOptions.DEFAULT.withFilter("key == null"))
-                .join());
+        flood(
+                32,
+                () -> reader.fetch(15, FetchOptions.DEFAULT.withFilter("key == null"))
+                        .join());
     }
 
     @Test
@@ -229,8 +231,9 @@ class TenantIsolationTest {
                         Principal.user("mallory"),
                         new Quota(OptionalLong.of(1_024), OptionalLong.empty(), OptionalInt.empty()));
         IntStream.range(0, 5).forEach(i -> mallory.admin().createTopic("mallory." + i, 1, 1));
-        IntStream.range(0, 48).forEach(i -> mallory.routes()
-                .create("mallory.hop" + i, "mallory." + i % 4, "mallory." + (i % 4 + 1), ""));
+        IntStream.range(0, 48)
+                .forEach(i ->
+                        mallory.routes().create("mallory.hop" + i, "mallory." + i % 4, "mallory." + (i % 4 + 1), ""));
         LongSupplier copies = () -> mallory.routes().list().stream()
                 .mapToLong(RouteDescription::routedRecords)
                 .sum();
@@ -258,9 +261,11 @@ class TenantIsolationTest {
 
         IntStream.range(0, 32).forEach(i -> bob.queueAdmin().alterGroup("bob." + i, Map.of("ttl.ms", "1")));
         bob.routes().create("bob.route", "bob.from", "bob.to", "");
-        Await.until("health names the principal", () -> cluster.get(1, "/api/v1/health")
-                .filter(page -> page.body().contains("User:greedy"))
-                .isPresent());
+        Await.until(
+                "health names the principal",
+                () -> cluster.get(1, "/api/v1/health")
+                        .filter(page -> page.body().contains("User:greedy"))
+                        .isPresent());
     }
 
     @Test

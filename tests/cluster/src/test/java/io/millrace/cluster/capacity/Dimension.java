@@ -194,8 +194,9 @@ abstract class Dimension implements AutoCloseable {
                 try (KafkaConsumer<String, String> consumer = new KafkaConsumer<>(settings)) {
                     consumer.subscribe(List.of(topic.name()));
                     // Without the committed offsets, the consumer would start at the end.
-                    Await.until("the consumer has restarted", () -> !consumer.poll(Duration.ofMillis(100))
-                            .isEmpty());
+                    Await.until(
+                            "the consumer has restarted",
+                            () -> !consumer.poll(Duration.ofMillis(100)).isEmpty());
                     consumer.commitSync();
                 }
             }

@@ -194,10 +194,11 @@ final class Chaos implements AutoCloseable {
     private void awaitAgreement() {
         for (int partition = 0; partition < partitions; partition++) {
             int awaited = partition;
-            Await.until("the replicas of partition " + partition + " agree", () -> cluster.partition(
-                            1, Load.topic(), awaited)
-                    .map(Chaos::agree)
-                    .orElse(false));
+            Await.until(
+                    "the replicas of partition " + partition + " agree",
+                    () -> cluster.partition(1, Load.topic(), awaited)
+                            .map(Chaos::agree)
+                            .orElse(false));
         }
     }
 

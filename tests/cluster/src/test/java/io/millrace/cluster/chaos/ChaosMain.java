@@ -18,8 +18,7 @@ import java.util.stream.Stream;
  * then kept), 2 for a usage error, and 3 if this machine cannot inject disk faults.
  */
 public final class ChaosMain {
-    private static final String USAGE =
-            """
+    private static final String USAGE = """
             Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N] [--kafka] [--secure]
                              [--transactions] [--resources] [--max-gap SECONDS] [--partitions N]
                              [--disks] [--spacing N]

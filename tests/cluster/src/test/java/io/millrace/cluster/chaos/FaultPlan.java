@@ -84,12 +84,11 @@ public final class FaultPlan {
                         .mapToInt(Fault::broker)
                         .findFirst()
                         .orElse(drawn);
-                List<Integer> brokers =
-                        switch (kind) {
-                            case LINK, LINK_ONE_WAY -> List.of(broker, 1 + broker % 3);
-                            case STORE_DOWN, STORE_HANGS, STORE_DENIES -> List.of();
-                            default -> List.of(broker);
-                        };
+                List<Integer> brokers = switch (kind) {
+                    case LINK, LINK_ONE_WAY -> List.of(broker, 1 + broker % 3);
+                    case STORE_DOWN, STORE_HANGS, STORE_DENIES -> List.of();
+                    default -> List.of(broker);
+                };
                 if (!kind.destroysData() || start == 0) {
                     plan.add(new Fault(
                             kind,

@@ -126,8 +126,9 @@ class LostBrokersTest {
                 .as("the replicas to reassign, one at a time")
                 .isGreaterThan(2);
         Process drain = cluster.spawn(output, "broker", "drain", "" + DRAINED);
-        Await.until("a reassignment is in progress", () -> !listReassignments(client)
-                .isEmpty());
+        Await.until(
+                "a reassignment is in progress",
+                () -> !listReassignments(client).isEmpty());
         cluster.kill(first);
         cluster.start(first);
         cluster.awaitReady(first);
@@ -186,8 +187,10 @@ class LostBrokersTest {
                 "broker", "config", "set", "--all", "replica-replacement-delay=1s", "reassignment.max-per-broker=10");
         assertThat(set.exitCode()).as(set.err()).isZero();
         cluster.kill(lost);
-        Await.until("replicas are replaced", () -> listReassignments(client).stream()
-                .anyMatch(reassignment -> reassignment.getCause() == Reassignment.Cause.BROKER_LOST));
+        Await.until(
+                "replicas are replaced",
+                () -> listReassignments(client).stream()
+                        .anyMatch(reassignment -> reassignment.getCause() == Reassignment.Cause.BROKER_LOST));
         Await.until(
                 "broker " + lost + " has no replicas",
                 () -> listingOf(client, lost).getReplicas() == 0

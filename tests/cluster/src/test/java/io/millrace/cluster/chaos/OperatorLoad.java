@@ -47,10 +47,12 @@ final class OperatorLoad implements AutoCloseable {
     void watchHealth() {
         for (int broker = 1; broker <= brokers; broker++) {
             int id = broker;
-            repeat(3, () -> cluster.get(id, "/api/v1/health")
-                    .map(HttpResponse::body)
-                    .filter(page -> page.contains("\"WARNING\"") || page.contains("\"CRITICAL\""))
-                    .map(page -> unhealthyNanos.add(System.nanoTime())));
+            repeat(
+                    3,
+                    () -> cluster.get(id, "/api/v1/health")
+                            .map(HttpResponse::body)
+                            .filter(page -> page.contains("\"WARNING\"") || page.contains("\"CRITICAL\""))
+                            .map(page -> unhealthyNanos.add(System.nanoTime())));
         }
     }
 

@@ -69,9 +69,11 @@ class PartialFailureTest {
                 assertFileRoundTrips(cluster, "restarted", controller, third);
                 assertThat(BROKERS).allMatch(id -> restarts(cluster, id) == 0);
                 network.heal(controller, third);
-                Await.until("the link is repaired", () -> health(cluster, controller)
-                        .filter(page -> !page.contains("LINK_DOWN"))
-                        .isPresent());
+                Await.until(
+                        "the link is repaired",
+                        () -> health(cluster, controller)
+                                .filter(page -> !page.contains("LINK_DOWN"))
+                                .isPresent());
                 load.stop();
                 load.assertAuditPasses();
             }
@@ -112,8 +114,9 @@ class PartialFailureTest {
                 load.start(60);
                 load.awaitAcknowledged(5);
                 cluster.pause(frozen);
-                Await.until("Kafka's metadata omits the frozen broker", () -> advertisedBrokers(cluster, healthy)
-                        .equals(Set.of(restarted, healthy)));
+                Await.until(
+                        "Kafka's metadata omits the frozen broker",
+                        () -> advertisedBrokers(cluster, healthy).equals(Set.of(restarted, healthy)));
                 load.awaitAcknowledged(5);
 
                 cluster.kill(restarted);
@@ -131,9 +134,11 @@ class PartialFailureTest {
                 assertThat(BROKERS).allMatch(id -> restarts(cluster, id) == 0);
 
                 cluster.startAll(List.of(restarted));
-                Await.until("all brokers are Akka members again", () -> cluster.page(frozen, "/cluster/members")
-                        .filter(page -> page.findValuesAsText("status").equals(List.of("Up", "Up", "Up")))
-                        .isPresent());
+                Await.until(
+                        "all brokers are Akka members again",
+                        () -> cluster.page(frozen, "/cluster/members")
+                                .filter(page -> page.findValuesAsText("status").equals(List.of("Up", "Up", "Up")))
+                                .isPresent());
                 load.awaitAcknowledged(5);
                 load.stop();
                 load.assertAuditPasses();

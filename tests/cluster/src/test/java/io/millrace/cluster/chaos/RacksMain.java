@@ -208,7 +208,8 @@ final class RacksMain {
         client.call(AdminServiceGrpc.getRebalanceReplicasMethod(), RebalanceReplicasRequest.getDefaultInstance());
         var dryRun = RebalanceReplicasRequest.newBuilder().setDryRun(true).build();
         Await.until(
-                "the rebalance is complete", () -> !client.call(AdminServiceGrpc.getRebalanceReplicasMethod(), dryRun)
+                "the rebalance is complete",
+                () -> !client.call(AdminServiceGrpc.getRebalanceReplicasMethod(), dryRun)
                         .getInProgress());
         awaitSpread();
         if (broker(ADDED_BROKER).getReplicas() == 0) {
@@ -236,8 +237,9 @@ final class RacksMain {
 
     private void awaitSpread() {
         Await.until("each rack has one metadata voter", () -> isSpread(voters()));
-        Await.until("all reassignments are complete", () -> listReassignments(client)
-                .isEmpty());
+        Await.until(
+                "all reassignments are complete",
+                () -> listReassignments(client).isEmpty());
         awaitPartitions("have one replica in each rack", partition -> isSpread(partition.replicas()));
         log("voters " + voters() + ", replicas by broker "
                 + listBrokers(client).stream()

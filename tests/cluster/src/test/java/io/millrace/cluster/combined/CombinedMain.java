@@ -193,8 +193,10 @@ final class CombinedMain implements Callable<Integer> {
         try (CombinedRun run = new CombinedRun(workload, directory)) {
             Thread hook = ChaosMain.closeOnExit(run);
             try {
-                run.run(seconds * 1_000, gapSecondsMax * 1_000, violation -> knownDefect(violation, plan)
-                        .isPresent());
+                run.run(
+                        seconds * 1_000,
+                        gapSecondsMax * 1_000,
+                        violation -> knownDefect(violation, plan).isPresent());
             } finally {
                 Runtime.getRuntime().removeShutdownHook(hook);
             }

@@ -161,8 +161,9 @@ final class CombinedRun implements AutoCloseable {
         // An outage of the store counts only if a request has met it.
         selected.stream()
                 .filter(feature -> feature != Feature.STORE_OUTAGE
-                        && faults.stream().anyMatch(fault -> FAULTS.getOrDefault(feature, List.of())
-                                .contains(fault.kind())))
+                        && faults.stream()
+                                .anyMatch(fault ->
+                                        FAULTS.getOrDefault(feature, List.of()).contains(fault.kind())))
                 .forEach(workload::exercised);
     }
 

@@ -152,9 +152,13 @@ final class Operator {
     }
 
     private void createTopic(String topic, int partitions, Map<String, String> settings) {
-        configure(topic, partitions, settings, () -> client().admin()
-                .createTopicIfAbsent(
-                        new NewTopic(topic, partitions, Admin.REPLICATION_FACTOR_DEFAULT).withConfigs(settings)));
+        configure(
+                topic,
+                partitions,
+                settings,
+                () -> client().admin()
+                        .createTopicIfAbsent(new NewTopic(topic, partitions, Admin.REPLICATION_FACTOR_DEFAULT)
+                                .withConfigs(settings)));
     }
 
     private void configure(String topic, int partitions, Map<String, String> settings, Await.Attempt request) {
@@ -252,8 +256,8 @@ final class Operator {
     /** Performs the operations that the faults have prevented so far. They must succeed now. */
     void catchUp() {
         workload.notExercisedSince(0, OPERATIONS)
-                .forEach(
-                        operation -> Await.untilAsserted(() -> perform(operation, Plan.pick(random, Workload.TOPICS))));
+                .forEach(operation ->
+                        Await.untilAsserted(() -> perform(operation, Plan.pick(random, Workload.TOPICS))));
     }
 
     private void perform(Feature operation, String topic) {
@@ -336,8 +340,11 @@ final class Operator {
             setDefaults(settings);
         } else if (random.nextInt(4) == 0) {
             settings.keySet().removeAll(change.keySet());
-            configure(topic, partitions, settings, () -> client().admin()
-                    .alterTopic(topic, Map.of(), List.copyOf(change.keySet())));
+            configure(
+                    topic,
+                    partitions,
+                    settings,
+                    () -> client().admin().alterTopic(topic, Map.of(), List.copyOf(change.keySet())));
         } else {
             configure(topic, partitions, settings, () -> client().admin().alterTopic(topic, change, List.of()));
         }

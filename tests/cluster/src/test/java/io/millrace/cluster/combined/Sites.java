@@ -24,8 +24,7 @@ final class Sites implements AutoCloseable {
     static final int SPARE_BROKER = 4;
 
     /** With these sizes and times, a minute reaches segment rolls, snapshots, lanes, cache evictions and expiry. */
-    private static final String SETTINGS =
-            """
+    private static final String SETTINGS = """
             millrace {
               cluster { bootstrap-delay = 0, coordinators = 2, metadata-log-size = 4 KiB }
               segment-size = 64 KiB

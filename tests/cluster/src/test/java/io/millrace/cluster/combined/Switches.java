@@ -142,20 +142,19 @@ final class Switches {
 
     /** Performs a switch, and closes the clients during it. */
     void perform(SwitchKind kind, Clients clients) throws Exception {
-        Switched switched =
-                switch (kind) {
-                    case RECREATE -> {
-                        clients.close();
-                        operator.recreateTarget();
-                        yield new Switched(kind, history.now(), Workload.TARGET);
-                    }
-                    case RESUME -> resume(clients);
-                    case PROMOTE -> promote(clients);
-                    case FAILOVER -> failOver(clients);
-                    case RESTORE -> restore(clients);
-                    case RECOVER -> recover(clients);
-                    case RECOVER_PARTITIONS -> recoverPartitions(clients);
-                };
+        Switched switched = switch (kind) {
+            case RECREATE -> {
+                clients.close();
+                operator.recreateTarget();
+                yield new Switched(kind, history.now(), Workload.TARGET);
+            }
+            case RESUME -> resume(clients);
+            case PROMOTE -> promote(clients);
+            case FAILOVER -> failOver(clients);
+            case RESTORE -> restore(clients);
+            case RECOVER -> recover(clients);
+            case RECOVER_PARTITIONS -> recoverPartitions(clients);
+        };
         history.add(switched);
         workload.exercised(Feature.valueOf(switched.kind().name()));
     }
@@ -397,14 +396,16 @@ final class Switches {
                                     >= end);
                 }
                 long endWithMarkers = Await.untilReturned(() -> highWatermark(site, topic.name(), partition));
-                Await.until("broker " + broker + " has " + topic.name() + "-" + partition, () -> site.brokers
-                        .partition(broker, topic.name(), partition)
-                        .filter(page -> page.path("replicas")
-                                        .path("" + broker)
-                                        .path("highWatermark")
-                                        .asLong(-1)
-                                >= endWithMarkers)
-                        .isPresent());
+                Await.until(
+                        "broker " + broker + " has " + topic.name() + "-" + partition,
+                        () -> site.brokers
+                                .partition(broker, topic.name(), partition)
+                                .filter(page -> page.path("replicas")
+                                                .path("" + broker)
+                                                .path("highWatermark")
+                                                .asLong(-1)
+                                        >= endWithMarkers)
+                                .isPresent());
             }
         }
     }

@@ -107,8 +107,9 @@ class DamagedFilesTest {
     private int lastKey;
 
     private static Stream<Case> cases(Predicate<FileKind> selected) {
-        return Arrays.stream(FileKind.values()).filter(selected).flatMap(kind -> Arrays.stream(FileDamage.values())
-                .map(damage -> new Case(kind, damage)));
+        return Arrays.stream(FileKind.values())
+                .filter(selected)
+                .flatMap(kind -> Arrays.stream(FileDamage.values()).map(damage -> new Case(kind, damage)));
     }
 
     static Stream<Case> brokerCases() {
@@ -227,7 +228,8 @@ class DamagedFilesTest {
             }
             for (TopicPartition partition : PASSIVE ? partitionCases.keySet() : Set.<TopicPartition>of()) {
                 Await.until(
-                        partition + " is passive", () -> cluster.partition(2, partition.topic(), partition.partition())
+                        partition + " is passive",
+                        () -> cluster.partition(2, partition.topic(), partition.partition())
                                 .filter(status ->
                                         status.at("/replicas/2/state").asText().equals("PASSIVE"))
                                 .isPresent());
@@ -460,9 +462,10 @@ class DamagedFilesTest {
 
     private void awaitHealthy() {
         for (int id : BROKERS) {
-            Await.until("broker " + id + " is healthy", () -> health(id), report -> report.path("status")
-                    .asText()
-                    .equals("OK"));
+            Await.until(
+                    "broker " + id + " is healthy",
+                    () -> health(id),
+                    report -> report.path("status").asText().equals("OK"));
         }
     }
 

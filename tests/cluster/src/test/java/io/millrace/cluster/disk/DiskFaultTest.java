@@ -92,8 +92,10 @@ class DiskFaultTest {
                 }
             }
             run(cluster, "user", "delete", "leaver");
-            Await.until("no broker accepts the user", () -> BROKERS.stream()
-                    .allMatch(id -> asLeaver(cluster, id, password).exitCode() != 0));
+            Await.until(
+                    "no broker accepts the user",
+                    () -> BROKERS.stream()
+                            .allMatch(id -> asLeaver(cluster, id, password).exitCode() != 0));
             System.out.println("a deleted user was refused after " + (System.nanoTime() - hungNanos) / 1e9 + " s");
             writeToEachPartition(cluster, "during");
             awaitHealth(cluster, healthy, "BROKER_WITHDRAWN", "the disk of " + cluster.dataOf(sick));

@@ -56,8 +56,9 @@ class SoleReplicaFaultTest {
             Files.createFile(failing);
             var change = CompletableFuture.runAsync(
                     () -> cluster.administer("topic", "create", "other", "--timeout", "10s"));
-            Await.until("the broker restarts within its process", () -> cluster.log(1)
-                    .contains("The disk has failed"));
+            Await.until(
+                    "the broker restarts within its process",
+                    () -> cluster.log(1).contains("The disk has failed"));
             Files.delete(failing);
             cluster.awaitReady(1);
             change.join();

@@ -194,10 +194,12 @@ class WrongDiskTest {
             cluster.start(id);
         }
         for (int id : List.of(1, 2)) {
-            Await.until("broker " + id + " waits for broker 3", () -> cluster.log(id)
-                    .lines()
-                    .anyMatch(line ->
-                            line.contains("all of the metadata voters") && line.contains("found brokers [1, 2]")));
+            Await.until(
+                    "broker " + id + " waits for broker 3",
+                    () -> cluster.log(id)
+                            .lines()
+                            .anyMatch(line -> line.contains("all of the metadata voters")
+                                    && line.contains("found brokers [1, 2]")));
         }
 
         cluster.start(3);
@@ -349,9 +351,9 @@ class WrongDiskTest {
     }
 
     private String administer(String... arguments) {
-        ProcessCluster.Result result = cluster.administer(
-                Stream.concat(Stream.of(arguments), Stream.of("--timeout", Await.TIMEOUT.toSeconds() + "s"))
-                        .toArray(String[]::new));
+        ProcessCluster.Result result = cluster.administer(Stream.concat(
+                        Stream.of(arguments), Stream.of("--timeout", Await.TIMEOUT.toSeconds() + "s"))
+                .toArray(String[]::new));
         assertThat(result.exitCode()).as(result.err()).isZero();
         return result.out();
     }
@@ -373,9 +375,11 @@ class WrongDiskTest {
     private void awaitHealthy() {
         BROKERS.forEach(cluster::awaitReady);
         for (int id : List.of(1, 2, 3, 1, 2, 3)) {
-            Await.until("broker " + id + " is healthy", () -> cluster.page(id, "/api/v1/health"), page -> page.filter(
-                            report -> report.path("status").asText().equals("OK"))
-                    .isPresent());
+            Await.until(
+                    "broker " + id + " is healthy",
+                    () -> cluster.page(id, "/api/v1/health"),
+                    page -> page.filter(report -> report.path("status").asText().equals("OK"))
+                            .isPresent());
         }
     }
 
@@ -389,7 +393,8 @@ class WrongDiskTest {
     }
 
     private void awaitLog(int broker, String text) {
-        Await.until("broker " + broker + " logs '" + text + "'", () -> cluster.log(broker)
-                .contains(text));
+        Await.until(
+                "broker " + broker + " logs '" + text + "'",
+                () -> cluster.log(broker).contains(text));
     }
 }

@@ -29,19 +29,17 @@ public final class ProxiedCluster implements AutoCloseable {
         network = new NetworkProxy(size);
         int[] clusterProxies = network.open(clusterPorts);
         int[] replicationProxies = network.open(replicationPorts);
-        IntFunction<String> settings = id ->
-                """
+        IntFunction<String> settings = id -> """
                 millrace.cluster { port = %d, bind-port = %d, replication-port = %d, bind-replication-port = %d }
                 akka.remote.artery.advanced.tcp.outbound-client-hostname = "%s"
                 %s
-                """
-                        .formatted(
-                                clusterProxies[id - 1],
-                                clusterPorts[id - 1],
-                                replicationProxies[id - 1],
-                                replicationPorts[id - 1],
-                                NetworkProxy.hostOf(id),
-                                more.apply(id));
+                """.formatted(
+                        clusterProxies[id - 1],
+                        clusterPorts[id - 1],
+                        replicationProxies[id - 1],
+                        replicationPorts[id - 1],
+                        NetworkProxy.hostOf(id),
+                        more.apply(id));
         brokers = secure
                 ? ProcessCluster.secure(directory, size, settings)
                 : new ProcessCluster(directory, size, settings);

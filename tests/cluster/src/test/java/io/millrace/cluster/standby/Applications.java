@@ -119,8 +119,8 @@ final class Applications {
         List<Future<RecordMetadata>> results = new ArrayList<>();
         for (int i = 0; i < perPartition * PARTITIONS.size(); i++) {
             String value = label + "-" + numbers.incrementAndGet();
-            results.add(
-                    producer.send(new ProducerRecord<>(TOPIC, i % PARTITIONS.size(), null, value), (at, failure) -> {
+            results.add(producer.send(
+                    new ProducerRecord<>(TOPIC, i % PARTITIONS.size(), null, value), (at, failure) -> {
                         if (failure == null) {
                             written.add(new Order(at.partition(), at.offset(), value));
                         }
@@ -185,9 +185,11 @@ final class Applications {
                     () -> {
                         List<Order> orders = orders(consumer.poll(POLL));
                         delivered.addAll(orders);
-                        consumer.commitSync().forEach((partition, failure) -> orders.stream()
-                                .filter(order -> failure.isEmpty() && order.partition() == partition.partition())
-                                .forEach(finished::add));
+                        consumer.commitSync()
+                                .forEach((partition, failure) -> orders.stream()
+                                        .filter(order ->
+                                                failure.isEmpty() && order.partition() == partition.partition())
+                                        .forEach(finished::add));
                         return wanted.stream()
                                 .filter(order -> !delivered.contains(order))
                                 .limit(10)

@@ -191,8 +191,10 @@ class StandbyClusterTest {
                 return Optional.of(new StandbyClient(client).status().getProgress())
                         .filter(it -> it.getRoleVersion() > version);
             };
-            Await.until("the copier has caught up", report, latest -> latest.filter(CopierProgress::getCaughtUp)
-                    .isPresent());
+            Await.until(
+                    "the copier has caught up",
+                    report,
+                    latest -> latest.filter(CopierProgress::getCaughtUp).isPresent());
             long caughtUpNanos = System.nanoTime();
             Await.until("the copier has copied the positions", () -> {
                 long elapsedMillis =

@@ -93,8 +93,9 @@ class StreamsFailoverTest {
             List<String> counts = expected.computeIfAbsent(text(word.value()), absent -> new ArrayList<>());
             counts.add(Integer.toString(counts.size() + 1));
         }
-        read(client, "counts").forEach(it -> actual.computeIfAbsent(text(it.key()), absent -> new ArrayList<>())
-                .add(text(it.value())));
+        read(client, "counts")
+                .forEach(it -> actual.computeIfAbsent(text(it.key()), absent -> new ArrayList<>())
+                        .add(text(it.value())));
         assertThat(actual).isEqualTo(expected);
     }
 

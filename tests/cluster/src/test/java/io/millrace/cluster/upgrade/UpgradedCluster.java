@@ -96,9 +96,7 @@ final class UpgradedCluster {
     }
 
     private Path schemaFile() throws IOException {
-        return Files.writeString(
-                directory.resolve("payment.avsc"),
-                """
+        return Files.writeString(directory.resolve("payment.avsc"), """
                 {"type": "record", "name": "Payment", "fields": [{"name": "amount", "type": "long"}]}
                 """);
     }
@@ -116,9 +114,12 @@ final class UpgradedCluster {
         expect(0, "", "produce payments --schema payments-value --file", brokers.write("{\"amount\": 250}\n"));
         expect(0, "{\"amount\":250}", "consume payments --from-beginning --until-end");
         for (int id : IDS) {
-            Await.until("broker " + id + " has deleted an uploaded segment", () -> brokers.partition(id, topic, 0)
-                    .filter(status -> status.findPath("localStartOffset").asLong() > 0)
-                    .isPresent());
+            Await.until(
+                    "broker " + id + " has deleted an uploaded segment",
+                    () -> brokers.partition(id, topic, 0)
+                            .filter(status ->
+                                    status.findPath("localStartOffset").asLong() > 0)
+                            .isPresent());
         }
         log("the oldest records of " + topic + " are only in the store");
     }

@@ -34,8 +34,7 @@ public final class KafkaTransactions implements AutoCloseable {
     private static final String VERIFY = "verify";
 
     /** The session is short because the verifier waits for it to expire. */
-    private static final String STREAMS_PROPERTIES =
-            """
+    private static final String STREAMS_PROPERTIES = """
             bootstrap.servers=%s
             state.dir=%s
             processing.guarantee=exactly_once_v2

@@ -69,8 +69,7 @@ public final class LoadUser {
                 sasl.mechanism=SCRAM-SHA-256
                 sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \\
                     username="%s" password="%s";
-                """
-                .formatted(caFile, NAME, PASSWORD);
+                """.formatted(caFile, NAME, PASSWORD);
     }
 
     /** Returns a client of this user, or an anonymous one if there is no CA file. */

@@ -163,10 +163,12 @@ public final class CheckpointSimulation {
 
     /** Fails over, and checks the result. */
     void failOver() {
-        rollBack().forEach((partition, end) -> standby.logs
-                .get(ModelStandby.numberOf(partition))
-                .values()
-                .removeIf(batch -> end.discarded().stream().anyMatch(it -> it.contains(batch, batch.baseOffset()))));
+        rollBack()
+                .forEach((partition, end) -> standby.logs
+                        .get(ModelStandby.numberOf(partition))
+                        .values()
+                        .removeIf(batch ->
+                                end.discarded().stream().anyMatch(it -> it.contains(batch, batch.baseOffset()))));
         primary.commits.forEach(this::checkWholeAndOnce);
         String version = standby.entries().getOrDefault(PartialCheckpoint.COMPLETE_VERSION, "");
         for (Entry record :

@@ -236,9 +236,13 @@ class StandbyCheckpointTest {
 
         Stream.of("debits", "credits", "unrelated")
                 .forEach(it -> assertThat(values(west, it)).containsExactly("kept"));
-        Map.of("pipeline", 1L, "readers", 1L).forEach((group, offset) -> assertThat(
-                        west.admin().describeGroup(group).partitions().get(0).committedOffset())
-                .hasValue(offset));
+        Map.of("pipeline", 1L, "readers", 1L)
+                .forEach((group, offset) -> assertThat(west.admin()
+                                .describeGroup(group)
+                                .partitions()
+                                .get(0)
+                                .committedOffset())
+                        .hasValue(offset));
     }
 
     @Test

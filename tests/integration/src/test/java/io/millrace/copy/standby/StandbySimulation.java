@@ -91,8 +91,9 @@ public final class StandbySimulation {
 
     /** Does what an operator would do, and returns the primary. */
     private ModelCluster heal() {
-        clusters.stream().filter(it -> it.role().kind() == Kind.PROMOTING).forEach(it -> command(it)
-                .becomePrimary(it.role(), 0, Switchover.Cut.KEEP_ALL));
+        clusters.stream()
+                .filter(it -> it.role().kind() == Kind.PROMOTING)
+                .forEach(it -> command(it).becomePrimary(it.role(), 0, Switchover.Cut.KEEP_ALL));
         ModelCluster primary = clusters.stream()
                 .filter(it -> it.role().acceptsWrites() || it.role().kind() == Kind.DEMOTED)
                 .max(Comparator.comparingLong(it -> it.role().epoch()))

@@ -103,8 +103,10 @@ class StandbySimulationTest {
     void failbackThatWasOvertakenExportsNothing() {
         var duringCall = new ArrayDeque<Runnable>();
         var east = new ModelCluster("east", new Random(1), () -> {});
-        var west = new ModelCluster("west", new Random(2), () -> Optional.ofNullable(duringCall.poll())
-                .ifPresent(Runnable::run));
+        var west = new ModelCluster(
+                "west",
+                new Random(2),
+                () -> Optional.ofNullable(duringCall.poll()).ifPresent(Runnable::run));
         var promotion = new Switchover(west, "promotion");
         west.changeRole(promotion.checkStart(west.describe(), new ClusterRole.Peer("east", "east"), east.role()));
         promotion.promote(west.role(), east, () -> {});

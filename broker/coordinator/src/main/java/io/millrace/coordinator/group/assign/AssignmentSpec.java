@@ -96,11 +96,14 @@ public record AssignmentSpec(List<Member> members, SortedMap<PartitionKey, Set<S
         }
         Map<List<Integer>, List<Member>> lists = new HashMap<>();
         Map<Long, List<Member>> subscribers = new HashMap<>();
-        subscriptionsByTopic.forEach((topic, subscriptions) ->
-                subscribers.put(topic, lists.computeIfAbsent(subscriptions, first -> subscriptions.stream()
-                        .flatMap(i -> alike.get(i).stream())
-                        .sorted(ORDER)
-                        .toList())));
+        subscriptionsByTopic.forEach((topic, subscriptions) -> subscribers.put(
+                topic,
+                lists.computeIfAbsent(
+                        subscriptions,
+                        first -> subscriptions.stream()
+                                .flatMap(i -> alike.get(i).stream())
+                                .sorted(ORDER)
+                                .toList())));
         return subscribers;
     }
 

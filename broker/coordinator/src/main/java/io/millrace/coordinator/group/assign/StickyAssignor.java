@@ -133,11 +133,13 @@ final class StickyAssignor implements Assignor {
                     subscriberSets.getOrDefault(partition.topicId(), 0),
                     rackAware ? spec.partitions().getOrDefault(partition, Set.of()) : Set.of(),
                     fresh.contains(partition));
-            assignment.ownerOf(partition).ifPresent(before -> classesOf(before)
-                    .computeIfPresent(
-                            partitionClass,
-                            (same, partitions) ->
-                                    partitions.remove(partition) && partitions.isEmpty() ? null : partitions));
+            assignment
+                    .ownerOf(partition)
+                    .ifPresent(before -> classesOf(before)
+                            .computeIfPresent(
+                                    partitionClass,
+                                    (same, partitions) ->
+                                            partitions.remove(partition) && partitions.isEmpty() ? null : partitions));
             assignment.assign(partition, to);
             classesOf(to)
                     .computeIfAbsent(partitionClass, added -> new TreeSet<>())

@@ -164,10 +164,12 @@ final class ClassicMembership {
     }
 
     static Stream<PartitionKey> partitions(List<ConsumerProtocol.AssignedTopic> assignment, TopicsSnapshot topics) {
-        return assignment.stream().flatMap(assigned -> topics.named(assigned.topic()).stream()
-                .flatMap(topic -> assigned.partitions().stream()
-                        .filter(number -> number >= 0 && number < topic.racks().size())
-                        .map(number -> new PartitionKey(topic.id(), number))));
+        return assignment.stream()
+                .flatMap(assigned -> topics.named(assigned.topic()).stream()
+                        .flatMap(topic -> assigned.partitions().stream()
+                                .filter(number ->
+                                        number >= 0 && number < topic.racks().size())
+                                .map(number -> new PartitionKey(topic.id(), number))));
     }
 
     private final class Output implements ClassicOutput {

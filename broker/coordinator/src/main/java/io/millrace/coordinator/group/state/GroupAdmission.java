@@ -174,14 +174,13 @@ final class GroupAdmission {
 
     private Optional<ApiError> checkClassic(ConsumerGroup group, ClassicCommand command, Owner caller) {
         ClassicMember joining = command.getJoin().getMember();
-        List<Identity> named =
-                switch (command.getTypeCase()) {
-                    case JOIN -> List.of(identity(joining.getId(), joining.getInstanceId()));
-                    case SYNC -> List.of(command.getSync().getSender());
-                    case HEARTBEAT -> List.of(command.getHeartbeat().getSender());
-                    case LEAVE -> command.getLeave().getMembersList();
-                    case TYPE_NOT_SET -> List.of();
-                };
+        List<Identity> named = switch (command.getTypeCase()) {
+            case JOIN -> List.of(identity(joining.getId(), joining.getInstanceId()));
+            case SYNC -> List.of(command.getSync().getSender());
+            case HEARTBEAT -> List.of(command.getHeartbeat().getSender());
+            case LEAVE -> command.getLeave().getMembersList();
+            case TYPE_NOT_SET -> List.of();
+        };
         // After UNKNOWN_MEMBER_ID, a client with another principal's instance id would join again in a busy loop.
         return named.stream().anyMatch(identity -> classic.isForeign(group.name(), identity, caller))
                 ? Optional.of(new SecurityError.NotAuthorized(

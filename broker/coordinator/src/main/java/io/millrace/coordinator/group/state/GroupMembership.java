@@ -272,9 +272,11 @@ final class GroupMembership {
     }
 
     Optional<Map.Entry<String, Member>> instance(String group, String instanceId) {
-        return table.group(group).flatMap(known -> known.members().entrySet().stream()
-                .filter(entry -> entry.getValue().settings().instanceId().equals(instanceId))
-                .findFirst());
+        return table.group(group)
+                .flatMap(known -> known.members().entrySet().stream()
+                        .filter(entry ->
+                                entry.getValue().settings().instanceId().equals(instanceId))
+                        .findFirst());
     }
 
     Optional<ApiError> validate(MemberSettings membership, MemberSettings before) {

@@ -262,14 +262,13 @@ public final class GroupStateMachine
 
     private Optional<ApiError> checkDamage(GroupCommand command) {
         String group = GroupMessages.groupOf(command);
-        boolean needsIntactGroup =
-                switch (command.getTypeCase()) {
-                    case HEARTBEAT, CONSUMER_HEARTBEAT, LEAVE, CLASSIC, CONFIGURE -> true;
-                    case COMMIT, KAFKA_COMMIT, TRANSACTIONAL_COMMIT, FETCH_OFFSETS, DELETE_OFFSETS -> true;
-                    case END_TRANSACTION -> false; // never rejected, so that no transaction hangs
-                    case DESCRIBE, DESCRIBE_CLASSIC, DELETE -> false; // the operator's means of repair
-                    case LIST_GROUPS, LIST_PENDING, LIST_POSITIONS, TYPE_NOT_SET -> false;
-                };
+        boolean needsIntactGroup = switch (command.getTypeCase()) {
+            case HEARTBEAT, CONSUMER_HEARTBEAT, LEAVE, CLASSIC, CONFIGURE -> true;
+            case COMMIT, KAFKA_COMMIT, TRANSACTIONAL_COMMIT, FETCH_OFFSETS, DELETE_OFFSETS -> true;
+            case END_TRANSACTION -> false; // never rejected, so that no transaction hangs
+            case DESCRIBE, DESCRIBE_CLASSIC, DELETE -> false; // the operator's means of repair
+            case LIST_GROUPS, LIST_PENDING, LIST_POSITIONS, TYPE_NOT_SET -> false;
+        };
         return table.group(group)
                 .filter(known -> needsIntactGroup && known.isDamaged())
                 .map(damaged -> new RequestError.CoordinatorUnavailable("the stored state of group '" + group
@@ -468,9 +467,10 @@ public final class GroupStateMachine
                     .setState(group.state())
                     .setMembers(memberCount(group))
                     .setProtocol(group.protocol());
-            asClassic(group).ifPresent(metadata -> entry.getClassicBuilder()
-                    .setPhase(metadata.getPhase())
-                    .setProtocolType(metadata.getProtocolType()));
+            asClassic(group)
+                    .ifPresent(metadata -> entry.getClassicBuilder()
+                            .setPhase(metadata.getPhase())
+                            .setProtocolType(metadata.getProtocolType()));
         }
         return GroupReply.newBuilder().setListed(listed).build();
     }
@@ -577,9 +577,11 @@ public final class GroupStateMachine
     }
 
     private void deleteOffsetsOfDeletedTopics(DecisionBuilder decision) {
-        deletedTopicsSweep.advance(decision, group -> group.offsets
-                .partitionsOf(topics::isDeleted)
-                .forEach(partition -> decision.emit(GroupRecords.offsetTombstone(group.name(), partition))));
+        deletedTopicsSweep.advance(
+                decision,
+                group -> group.offsets
+                        .partitionsOf(topics::isDeleted)
+                        .forEach(partition -> decision.emit(GroupRecords.offsetTombstone(group.name(), partition))));
     }
 
     /** Expires sessions, revocations and empty groups. See {@link #nextDeadlineMillis}. */

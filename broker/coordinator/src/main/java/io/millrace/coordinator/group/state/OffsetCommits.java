@@ -49,8 +49,9 @@ final class OffsetCommits {
         GroupTransactions open = table.transactions(commit.getGroup());
         if (commit.getMemberId().isEmpty()
                 && commit.getAllowRewind()
-                && commit.getOffsetsList().stream().anyMatch(offset -> !open.pendingFor(partitionOf(offset.getStored()))
-                        .isEmpty())) {
+                && commit.getOffsetsList().stream()
+                        .anyMatch(offset -> !open.pendingFor(partitionOf(offset.getStored()))
+                                .isEmpty())) {
             return GroupMessages.rejected(new GroupError.UnstableOffsets(commit.getGroup()));
         }
         return checkSender(commit).orElseGet(() -> commitEach(commit, decision));

@@ -63,8 +63,9 @@ final class TargetAssignmentBuilder {
         List<AssignmentSpec.Member> members = new ArrayList<>();
         SortedMap<PartitionKey, Set<String>> partitions = new TreeMap<>();
         Map<String, Member> all = new TreeMap<>(group.members());
-        group.classic().ifPresent(classic -> ClassicMembership.asMillraceMembers(classic, topics)
-                .forEach((id, member) -> all.put(CLASSIC_ID_PREFIX + id, member)));
+        group.classic()
+                .ifPresent(classic -> ClassicMembership.asMillraceMembers(classic, topics)
+                        .forEach((id, member) -> all.put(CLASSIC_ID_PREFIX + id, member)));
         Map<Subscription, Set<Long>> resolved = new HashMap<>();
         all.forEach((id, member) -> {
             Set<Long> topicIds = resolved.computeIfAbsent(

@@ -170,17 +170,17 @@ final class SchemaQueries {
     SubjectRevision revision(String subject, Schema schema, int number) {
         SchemaConfig config = effective(subject);
         var revision = SubjectRevision.newBuilder().setConfig(config).addAllReferenceIds(schema.getReferenceIdsList());
-        int count =
-                switch (config.getCompatibility()) {
-                    case NONE -> 0;
-                    case BACKWARD, FORWARD, FULL -> 1;
-                    default -> Integer.MAX_VALUE;
-                };
+        int count = switch (config.getCompatibility()) {
+            case NONE -> 0;
+            case BACKWARD, FORWARD, FULL -> 1;
+            default -> Integer.MAX_VALUE;
+        };
         Stream<Version> versions =
                 number <= 0 ? table.latestFirst(subject, false) : Stream.of(version(subject, number, false));
-        versions.limit(number < 0 ? Math.min(count, 1) : count).forEach(it -> revision.addComparedBuilder()
-                .setVersion(it.getVersion())
-                .setId(it.getId()));
+        versions.limit(number < 0 ? Math.min(count, 1) : count)
+                .forEach(it -> revision.addComparedBuilder()
+                        .setVersion(it.getVersion())
+                        .setId(it.getId()));
         return revision.build();
     }
 
@@ -207,9 +207,11 @@ final class SchemaQueries {
             Schema schema = ids.stream()
                     .filter(id -> key.getSubject().isEmpty()
                             || idsBySubject
-                                    .computeIfAbsent(key.getSubject(), it -> table.latestFirst(it, false)
-                                            .map(Version::getId)
-                                            .collect(Collectors.toSet()))
+                                    .computeIfAbsent(
+                                            key.getSubject(),
+                                            it -> table.latestFirst(it, false)
+                                                    .map(Version::getId)
+                                                    .collect(Collectors.toSet()))
                                     .contains(id))
                     .map(table::schema)
                     .filter(Schema::hasDefinition)

@@ -240,9 +240,10 @@ public final class ShareBackups {
         // The cost of a chunk is known only once it is added, and the saved group may have been just above its limit.
         boolean lanesAreFull = newChunks.size() + newMessages.size() > 0
                 && state.lanes.cost() + state.trackedCount() > limits.groupTrackedMax() + 2 * limits.groupTrackedMin();
-        if (newCursors.stream().anyMatch(cursor -> state.lanes
-                .chunksOf(ShareGroupState.keyOf(cursor))
-                .anyMatch(chunk -> chunk.offsets.end() > cursor.getPosition()))) {
+        if (newCursors.stream()
+                .anyMatch(cursor -> state.lanes
+                        .chunksOf(ShareGroupState.keyOf(cursor))
+                        .anyMatch(chunk -> chunk.offsets.end() > cursor.getPosition()))) {
             return rejected(new RequestError.InvalidRequest("cursors", "a position is below the end of a lane"));
         }
         long addedCursors = newCursors.stream()

@@ -305,9 +305,11 @@ public final class ShareStateMachine
         ShareCommand.Alter alter = command.getAlter();
         return ShareSettings.validate(alter.getChangesMap(), alter.getResetList())
                 .map(ShareMessages::rejected)
-                .orElseGet(() -> decide(command, group -> group.checkSettings(alter.getChangesMap())
-                        .map(ShareMessages::rejected)
-                        .orElseGet(() -> group.alter(alter, brokerId))));
+                .orElseGet(() -> decide(
+                        command,
+                        group -> group.checkSettings(alter.getChangesMap())
+                                .map(ShareMessages::rejected)
+                                .orElseGet(() -> group.alter(alter, brokerId))));
     }
 
     /**

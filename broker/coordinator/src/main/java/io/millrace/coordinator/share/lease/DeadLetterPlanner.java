@@ -151,9 +151,10 @@ public final class DeadLetterPlanner {
             batch.add(message);
         }
         state.write(state.header().toBuilder().setWriteNumber(number));
-        state.transition(batch, message -> message.delivery().toBuilder()
-                .setStatus(Status.WRITING)
-                .setWriteNumber(number));
+        state.transition(
+                batch,
+                message ->
+                        message.delivery().toBuilder().setStatus(Status.WRITING).setWriteNumber(number));
     }
 
     public void onWritten(ShareResult.DeadLettersWritten result) {

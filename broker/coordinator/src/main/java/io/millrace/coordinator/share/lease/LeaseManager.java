@@ -738,8 +738,10 @@ public final class LeaseManager {
             }
             // Writing the LEASED state again restarts the timer of the lease.
             case RENEW ->
-                state.transition(held, message -> message.delivery().toBuilder()
-                        .setLeaseMillis(renewedMillis(message.delivery(), action, kafka)));
+                state.transition(
+                        held,
+                        message -> message.delivery().toBuilder()
+                                .setLeaseMillis(renewedMillis(message.delivery(), action, kafka)));
             case RETURN -> returnUncounted(held);
             case POSTPONE -> postpone(held, action.getDelayMillis());
             case UNREADABLE -> {
@@ -822,8 +824,10 @@ public final class LeaseManager {
 
     /** Makes leased messages available again, without counting the delivery as an attempt. */
     private void returnUncounted(Collection<MessageRange> held) {
-        state.transition(held, message -> message.next(Status.AVAILABLE)
-                .setCount(message.delivery().getCount() - 1));
+        state.transition(
+                held,
+                message -> message.next(Status.AVAILABLE)
+                        .setCount(message.delivery().getCount() - 1));
     }
 
     /**
@@ -903,8 +907,10 @@ public final class LeaseManager {
             leased.forEach(lastAttempts::onExpired);
             retry(leased, GROUP_BACKOFF, "the lease expired with no retries left", false);
         }
-        state.transition(retried, message -> message.next(Status.AVAILABLE)
-                .setMemberId(message.delivery().getMemberId()));
+        state.transition(
+                retried,
+                message -> message.next(Status.AVAILABLE)
+                        .setMemberId(message.delivery().getMemberId()));
         state.transition(outlived, message -> failed(message, "the time to live expired"));
     }
 }

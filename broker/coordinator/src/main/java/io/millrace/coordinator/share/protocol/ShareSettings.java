@@ -135,9 +135,12 @@ public record ShareSettings(
     private static final Setting<String> DEAD_LETTER_TOPIC = define(
             NAMED_TOPIC,
             "errors.deadletterqueue.topic.name",
-            TextType.of(SettingType.Kind.STRING, "a topic name that does not start with __", text -> Optional.of(text)
-                    .filter(name ->
-                            name.isEmpty() || (TopicName.validationError(name).isEmpty() && !name.startsWith("__")))),
+            TextType.of(
+                    SettingType.Kind.STRING,
+                    "a topic name that does not start with __",
+                    text -> Optional.of(text)
+                            .filter(name -> name.isEmpty()
+                                    || (TopicName.validationError(name).isEmpty() && !name.startsWith("__")))),
             "",
             "An existing topic that gets the dead letters in Kafka's format, instead of TOPIC.dlq.");
     private static final Setting<Boolean> DEAD_LETTER_COPY = define(
@@ -315,12 +318,11 @@ public record ShareSettings(
         all.putAll(overrides);
         int leaseMillis = get(all, LEASE).intValue();
         String start = all.getOrDefault(START.name(), "");
-        long startPosition =
-                switch (start) {
-                    case "earliest" -> ShareEffect.EARLIEST;
-                    case "latest" -> ShareEffect.LATEST;
-                    default -> ShareEffect.BY_DURATION;
-                };
+        long startPosition = switch (start) {
+            case "earliest" -> ShareEffect.EARLIEST;
+            case "latest" -> ShareEffect.LATEST;
+            default -> ShareEffect.BY_DURATION;
+        };
         return new ShareSettings(
                 Collections.unmodifiableSortedMap(all),
                 get(all, DEFAULTS).equals("kafka"),

@@ -572,8 +572,9 @@ public final class ShareGroupState {
         for (MessageRange message : targets) {
             if (run == null || !message.delivery.equals(previous)) {
                 previous = message.delivery;
-                run = byDelivery.computeIfAbsent(next.apply(message).build(), it -> StoredTransition.newBuilder()
-                        .setDelivery(it));
+                run = byDelivery.computeIfAbsent(
+                        next.apply(message).build(),
+                        it -> StoredTransition.newBuilder().setDelivery(it));
             }
             InvariantViolation.check(mayEnter(message, run.getDelivery()), name, "a message follows its life cycle");
             addSequences(message, run);

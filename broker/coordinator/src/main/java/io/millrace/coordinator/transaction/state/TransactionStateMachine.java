@@ -502,8 +502,9 @@ public final class TransactionStateMachine
 
     /** Returns the partitions that store a transaction's records and group offsets. */
     private Stream<PartitionKey> logsOf(Participants participants) {
-        Stream<PartitionKey> ofGroups = groupsTopic.stream().flatMap(topic -> participants.groups().stream()
-                .map(group -> new PartitionKey(topic.id(), CoordinatorClient.partitionOf(group, topic))));
+        Stream<PartitionKey> ofGroups = groupsTopic.stream()
+                .flatMap(topic -> participants.groups().stream()
+                        .map(group -> new PartitionKey(topic.id(), CoordinatorClient.partitionOf(group, topic))));
         return Stream.concat(participants.partitions().stream(), ofGroups);
     }
 

@@ -57,19 +57,18 @@ public final class TransactionTable {
     public void apply(KeyedRecord<StoredTransactionRecord> record) {
         String id = record.key();
         StoredTransactionRecord value = record.value();
-        TransactionMetadata state =
-                switch (value.getTypeCase()) {
-                    case SNAPSHOT -> TransactionMetadata.of(value.getSnapshot());
-                    case PARTICIPANTS_ADDED -> {
-                        // A truncated log may start with this record. A checkpoint of the id then follows.
-                        TransactionMetadata old = get(id);
-                        yield old == null ? null : old.plus(Participants.of(value.getParticipantsAdded()));
-                    }
-                    case TOMBSTONE -> null;
-                    case BARRIER -> get(id);
-                    case DAMAGED -> Objects.requireNonNullElse(get(id), UNKNOWN).with(it -> it.setDamaged(true));
-                    case TYPE_NOT_SET -> throw new IllegalArgumentException("the record has no type");
-                };
+        TransactionMetadata state = switch (value.getTypeCase()) {
+            case SNAPSHOT -> TransactionMetadata.of(value.getSnapshot());
+            case PARTICIPANTS_ADDED -> {
+                // A truncated log may start with this record. A checkpoint of the id then follows.
+                TransactionMetadata old = get(id);
+                yield old == null ? null : old.plus(Participants.of(value.getParticipantsAdded()));
+            }
+            case TOMBSTONE -> null;
+            case BARRIER -> get(id);
+            case DAMAGED -> Objects.requireNonNullElse(get(id), UNKNOWN).with(it -> it.setDamaged(true));
+            case TYPE_NOT_SET -> throw new IllegalArgumentException("the record has no type");
+        };
         // Removing the key first makes the table share the record's copy of the id with the indexes.
         active.remove(id);
         encoded.remove(PackedIds.pack(id));

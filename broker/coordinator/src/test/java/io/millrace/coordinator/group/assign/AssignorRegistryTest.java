@@ -38,10 +38,11 @@ class AssignorRegistryTest {
             Map<String, SortedSet<PartitionKey>> assignment = ASSIGNORS.assign(name, spec);
 
             List<PartitionKey> assigned = new ArrayList<>();
-            spec.members().forEach(member -> of(assignment, member).forEach(partition -> {
-                assertThat(member.subscribesTo(partition)).isTrue();
-                assigned.add(partition);
-            }));
+            spec.members()
+                    .forEach(member -> of(assignment, member).forEach(partition -> {
+                        assertThat(member.subscribesTo(partition)).isTrue();
+                        assigned.add(partition);
+                    }));
             Set<Long> read = spec.subscribers().keySet();
             assertThat(assigned)
                     .doesNotHaveDuplicates()

@@ -224,13 +224,12 @@ final class ClassicSimulation implements ClassicOutput {
     @Override
     public void store(String group, ClassicGroupMetadata metadata) {
         boolean stable = metadata.getPhase() == Phase.STABLE;
-        boolean skipped =
-                switch (bug) {
-                    case GENERATION_NOT_STORED -> !stable && metadata.getPhase() != Phase.EMPTY;
-                    case ASSIGNMENT_NOT_STORED -> stable;
-                    case REPLACEMENT_NOT_STORED -> stable && written.getPhase() == Phase.STABLE;
-                    default -> false;
-                };
+        boolean skipped = switch (bug) {
+            case GENERATION_NOT_STORED -> !stable && metadata.getPhase() != Phase.EMPTY;
+            case ASSIGNMENT_NOT_STORED -> stable;
+            case REPLACEMENT_NOT_STORED -> stable && written.getPhase() == Phase.STABLE;
+            default -> false;
+        };
         written = metadata;
         if (!skipped) {
             writeQueue.add(new Uncommitted(true, () -> committed = metadata));

@@ -30,8 +30,9 @@ class DecisionBuilderTest {
         var older = GroupRecords.group("", 1, 0);
         table.apply(GroupRecords.group("", 2, 0));
         assertThatThrownBy(() -> decision.emit(older))
-                .isInstanceOfSatisfying(InvariantViolation.class, thrown -> assertThat(thrown.key())
-                        .isEqualTo(older.key()));
+                .isInstanceOfSatisfying(
+                        InvariantViolation.class,
+                        thrown -> assertThat(thrown.key()).isEqualTo(older.key()));
 
         table.apply(GroupRecords.damaged(""));
         decision.emit(older);

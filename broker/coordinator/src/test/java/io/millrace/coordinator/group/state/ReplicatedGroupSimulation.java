@@ -94,9 +94,13 @@ final class ReplicatedGroupSimulation implements SimulatedMembers.Environment {
     @Override
     public void deliver(GroupCommand command, Consumer<GroupReply> replyTo) {
         int entryBroker = BROKERS.get(random.nextInt(BROKERS.size()));
-        brokers.send(entryBroker, entryBroker, receiver -> partition
-                .leaderKnownTo(entryBroker)
-                .ifPresent(leader -> brokers.send(entryBroker, leader, broker -> broker.handle(command, replyTo))));
+        brokers.send(
+                entryBroker,
+                entryBroker,
+                receiver -> partition
+                        .leaderKnownTo(entryBroker)
+                        .ifPresent(leader ->
+                                brokers.send(entryBroker, leader, broker -> broker.handle(command, replyTo))));
     }
 
     private static GroupTable tableOf(List<KeyedRecord<StoredGroupRecord>> records) {

@@ -85,8 +85,10 @@ final class SimulatedCoordinator {
             held.put(decision.deferral().get().waitKey(), replyTo);
         }
         Runnable respond = () -> {
-            decision.change().completions().forEach(done -> Optional.ofNullable(held.remove(done.waitKey()))
-                    .ifPresent(to -> to.accept(done.reply())));
+            decision.change()
+                    .completions()
+                    .forEach(done ->
+                            Optional.ofNullable(held.remove(done.waitKey())).ifPresent(to -> to.accept(done.reply())));
             if (!isHeld) {
                 replyTo.accept(decision.reply());
             }

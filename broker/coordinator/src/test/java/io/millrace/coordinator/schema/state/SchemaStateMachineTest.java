@@ -89,10 +89,11 @@ class SchemaStateMachineTest {
         send(mode("b", Mode.IMPORT, false));
         assertThat(register(schema("b", "x").setId(7))).isEqualTo("v1 id7");
         var probe = SchemaCommand.newBuilder();
-        Stream.of("", "b", "c").forEach(subject -> probe.getProbeGuidsBuilder()
-                .addKeysBuilder()
-                .setGuid(guid)
-                .setSubject(subject));
+        Stream.of("", "b", "c")
+                .forEach(subject -> probe.getProbeGuidsBuilder()
+                        .addKeysBuilder()
+                        .setGuid(guid)
+                        .setSubject(subject));
 
         assertThat(guid).as("records have stored it").isEqualTo("6389fb9b-6340-3c03-b304-f81e3c0fbf73");
         assertThat(send(probe.build()).getProbed().getIdsList()).containsExactly(1, 7, 0);

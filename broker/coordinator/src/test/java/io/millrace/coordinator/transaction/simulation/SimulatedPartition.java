@@ -216,8 +216,9 @@ final class SimulatedPartition {
 
     private void respondToCommitted() {
         long highWatermark = leader.offsetAfter(leader.commitIndex);
-        waiting.stream().filter(waiter -> waiter.offset() < highWatermark).forEach(waiter -> waiter.respond()
-                .accept(true));
+        waiting.stream()
+                .filter(waiter -> waiter.offset() < highWatermark)
+                .forEach(waiter -> waiter.respond().accept(true));
         waiting.removeIf(waiter -> waiter.offset() < highWatermark);
     }
 

@@ -162,8 +162,10 @@ public final class MembershipManager {
                 settings.peerTimeout().toMillis() / 2,
                 settings.rejoinDelay().toMillis(),
                 policy);
-        messaging.register(CONTROLLER, ControllerCommand.class, command -> localController()
-                .ifPresent(controller -> controller.tell(command)));
+        messaging.register(
+                CONTROLLER,
+                ControllerCommand.class,
+                command -> localController().ifPresent(controller -> controller.tell(command)));
     }
 
     private void step(Step cause, TimerScheduler<Step> timers) {

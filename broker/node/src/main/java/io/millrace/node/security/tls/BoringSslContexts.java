@@ -78,21 +78,19 @@ final class BoringSslContexts implements AutoCloseable {
             throws IOException, GeneralSecurityException {
         var chain =
                 OpenSslX509KeyManagerFactory.newKeyless(files.identity().chain().toArray(X509Certificate[]::new));
-        SslContextBuilder builder =
-                switch (role) {
-                    case CLIENT_PORT ->
-                        SslContextBuilder.forServer(chain)
-                                .clientAuth(ClientAuth.OPTIONAL)
-                                .applicationProtocolConfig(new ApplicationProtocolConfig(
-                                        ApplicationProtocolConfig.Protocol.ALPN,
-                                        ApplicationProtocolConfig.SelectorFailureBehavior.NO_ADVERTISE,
-                                        ApplicationProtocolConfig.SelectedListenerFailureBehavior.ACCEPT,
-                                        ApplicationProtocolNames.HTTP_2));
-                    case REPLICATION_SERVER ->
-                        SslContextBuilder.forServer(chain).clientAuth(ClientAuth.REQUIRE);
-                    case REPLICATION_CLIENT ->
-                        SslContextBuilder.forClient().keyManager(chain).endpointIdentificationAlgorithm(null);
-                };
+        SslContextBuilder builder = switch (role) {
+            case CLIENT_PORT ->
+                SslContextBuilder.forServer(chain)
+                        .clientAuth(ClientAuth.OPTIONAL)
+                        .applicationProtocolConfig(new ApplicationProtocolConfig(
+                                ApplicationProtocolConfig.Protocol.ALPN,
+                                ApplicationProtocolConfig.SelectorFailureBehavior.NO_ADVERTISE,
+                                ApplicationProtocolConfig.SelectedListenerFailureBehavior.ACCEPT,
+                                ApplicationProtocolNames.HTTP_2));
+            case REPLICATION_SERVER -> SslContextBuilder.forServer(chain).clientAuth(ClientAuth.REQUIRE);
+            case REPLICATION_CLIENT ->
+                SslContextBuilder.forClient().keyManager(chain).endpointIdentificationAlgorithm(null);
+        };
         List<X509Certificate> clientAuthorities = role == Role.CLIENT_PORT ? files.clientAuthorities() : List.of();
         var context = (ReferenceCountedOpenSslContext) builder.sslProvider(SslProvider.OPENSSL_REFCNT)
                 .trustManager(new CertificateTrust(files.brokerAuthorities(), clientAuthorities, isRevoked))
@@ -127,13 +125,12 @@ final class BoringSslContexts implements AutoCloseable {
         @Override
         public byte[] sign(SSLEngine engine, int scheme, byte[] input) throws GeneralSecurityException {
             // RFC 8446, section 4.2.3
-            int bits =
-                    switch (scheme) {
-                        case 0x0401, 0x0403, 0x0804 -> 256;
-                        case 0x0501, 0x0503, 0x0805 -> 384;
-                        case 0x0601, 0x0603, 0x0806 -> 512;
-                        default -> throw new GeneralSecurityException("Unsupported TLS signature scheme " + scheme);
-                    };
+            int bits = switch (scheme) {
+                case 0x0401, 0x0403, 0x0804 -> 256;
+                case 0x0501, 0x0503, 0x0805 -> 384;
+                case 0x0601, 0x0603, 0x0806 -> 512;
+                default -> throw new GeneralSecurityException("Unsupported TLS signature scheme " + scheme);
+            };
             Signature signature;
             if (scheme >= 0x0804) {
                 String hash = "SHA-" + bits;

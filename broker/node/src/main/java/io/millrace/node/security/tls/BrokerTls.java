@@ -279,12 +279,11 @@ public final class BrokerTls implements AutoCloseable {
     /** Returns the certificate that expires first among those in use from a file. */
     public X509Certificate firstToExpire(CertificateFile file) {
         TlsFiles files = current.files();
-        List<X509Certificate> certificates =
-                switch (file) {
-                    case CERTIFICATE -> files.identity().chain();
-                    case CA -> files.brokerAuthorities();
-                    case CLIENT_CA -> files.clientAuthorities();
-                };
+        List<X509Certificate> certificates = switch (file) {
+            case CERTIFICATE -> files.identity().chain();
+            case CA -> files.brokerAuthorities();
+            case CLIENT_CA -> files.clientAuthorities();
+        };
         return certificates.stream()
                 .min(Comparator.comparing(X509Certificate::getNotAfter))
                 .orElseThrow();

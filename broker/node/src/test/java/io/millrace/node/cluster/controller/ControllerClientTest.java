@@ -174,9 +174,10 @@ class ControllerClientTest {
 
         next().replyTo().tell(new ControllerReply.Failed(new TopicError.UnknownTopic("orders")));
 
-        assertThatThrownBy(deleted::join).rootCause().isInstanceOfSatisfying(ApiException.class, e -> assertThat(
-                        e.error())
-                .isInstanceOf(TopicError.UnknownTopic.class));
+        assertThatThrownBy(deleted::join)
+                .rootCause()
+                .isInstanceOfSatisfying(
+                        ApiException.class, e -> assertThat(e.error()).isInstanceOf(TopicError.UnknownTopic.class));
     }
 
     @Test
@@ -205,9 +206,10 @@ class ControllerClientTest {
         expectRetry().replyTo().tell(new ControllerReply.Unavailable("just taking over"));
         time.timePasses(LONG);
 
-        assertThatThrownBy(deleted::join).rootCause().isInstanceOfSatisfying(ApiException.class, e -> assertThat(
-                        e.error())
-                .isInstanceOf(RequestError.OutcomeUnknown.class));
+        assertThatThrownBy(deleted::join)
+                .rootCause()
+                .isInstanceOfSatisfying(
+                        ApiException.class, e -> assertThat(e.error()).isInstanceOf(RequestError.OutcomeUnknown.class));
     }
 
     @Test
@@ -216,9 +218,11 @@ class ControllerClientTest {
 
         next().replyTo().tell(new ControllerReply.Unavailable("no majority"));
 
-        assertThatThrownBy(deleted::join).rootCause().isInstanceOfSatisfying(ApiException.class, e -> assertThat(
-                        e.error())
-                .isInstanceOf(ClusterError.ControllerUnavailable.class));
+        assertThatThrownBy(deleted::join)
+                .rootCause()
+                .isInstanceOfSatisfying(
+                        ApiException.class,
+                        e -> assertThat(e.error()).isInstanceOf(ClusterError.ControllerUnavailable.class));
     }
 
     /** Returns the retried request, after responding that the controller does not have the original. */

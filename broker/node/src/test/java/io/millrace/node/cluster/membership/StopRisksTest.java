@@ -104,10 +104,7 @@ class StopRisksTest {
     }
 
     @ParameterizedTest(name = "{0}")
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             three replicas              | 4 5 6 | ''    | 5 6 | '' | '' | ''
             no leader yet               | 4 5 6 | ''    | ''  | '' | '' | ''
             another one is down         | 4 5 6 | ''    | ''  | 6  | '' | the brokers [6] are down or not in sync

@@ -149,8 +149,9 @@ class TokenVerifierTest {
 
     private void assertRejected(String token, String problem) {
         assertThat(errorOf(verify(token)))
-                .isInstanceOfSatisfying(SecurityError.NotAuthenticated.class, error -> assertThat(error.problem())
-                        .contains(problem));
+                .isInstanceOfSatisfying(
+                        SecurityError.NotAuthenticated.class,
+                        error -> assertThat(error.problem()).contains(problem));
     }
 
     private CompletableFuture<Session> verify(String token) {

@@ -84,12 +84,11 @@ class AclAuthorizerTest {
                         ? Resource.CLUSTER
                         : requested;
         boolean denied = matches(rules, Acl.Permission.DENY, List.of(operation), resource);
-        List<Operation> allowing =
-                switch (operation) {
-                    case DESCRIBE -> List.of(DESCRIBE, READ, WRITE, DELETE, ALTER);
-                    case DESCRIBE_CONFIGS -> List.of(DESCRIBE_CONFIGS, ALTER_CONFIGS);
-                    default -> List.of(operation);
-                };
+        List<Operation> allowing = switch (operation) {
+            case DESCRIBE -> List.of(DESCRIBE, READ, WRITE, DELETE, ALTER);
+            case DESCRIBE_CONFIGS -> List.of(DESCRIBE_CONFIGS, ALTER_CONFIGS);
+            default -> List.of(operation);
+        };
         if (!denied && matches(rules, Acl.Permission.ALLOW, allowing, resource)) {
             return true;
         } else if (operation == CREATE && resource.type() == Resource.Type.TOPIC) {
@@ -179,8 +178,9 @@ class AclAuthorizerTest {
         }
         setRules(rules);
 
-        assertThat(rules).allMatch(rule -> authorizer
-                .decide(ALICE, CLIENT, READ, Resource.topic(rule.resourceName() + "orders"))
-                .equals(AclDecision.of(rule)));
+        assertThat(rules)
+                .allMatch(rule -> authorizer
+                        .decide(ALICE, CLIENT, READ, Resource.topic(rule.resourceName() + "orders"))
+                        .equals(AclDecision.of(rule)));
     }
 }

@@ -27,8 +27,10 @@ class ConnectionQuotaTest {
 
     private void assertRejected(Principal principal, int limit) {
         assertThatThrownBy(() -> connect("rejected", principal))
-                .isInstanceOfSatisfying(ApiException.class, thrown -> assertThat(thrown.error())
-                        .isEqualTo(new RequestError.QuotaExceeded("connections", limit, 1_000)));
+                .isInstanceOfSatisfying(
+                        ApiException.class,
+                        thrown -> assertThat(thrown.error())
+                                .isEqualTo(new RequestError.QuotaExceeded("connections", limit, 1_000)));
     }
 
     @Test

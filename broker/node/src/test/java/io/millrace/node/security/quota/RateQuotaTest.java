@@ -157,8 +157,10 @@ class RateQuotaTest {
         assertThatThrownBy(() -> IntStream.range(0, 64).forEach(i -> {
                     var unused = enqueue(ALICE, 1 << 20, LONG_WAIT_MILLIS);
                 }))
-                .isInstanceOfSatisfying(ApiException.class, thrown -> assertThat(thrown.error())
-                        .isEqualTo(new RequestError.QuotaExceeded("produce_bytes_per_second", 1_000, 2_000)));
+                .isInstanceOfSatisfying(
+                        ApiException.class,
+                        thrown -> assertThat(thrown.error())
+                                .isEqualTo(new RequestError.QuotaExceeded("produce_bytes_per_second", 1_000, 2_000)));
 
         assertThat(time.quotas().delayed().used()).isLessThanOrEqualTo(VirtualQuotas.MEMORY_BYTES / 4 * 3);
         assertThat(enqueue(BOB, 1 << 20, LONG_WAIT_MILLIS)).isNotDone();

@@ -457,8 +457,9 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
 
     private RequestEntity streamedEntity() {
         // The stream decompresses each message on its own thread, so that inflated messages are never queued.
-        Source<ByteString, NotUsed> messages = Source.unfoldAsync(NotUsed.getInstance(), state -> requests.whenReady()
-                        .thenApply(ready -> Optional.of(Pair.create(state, state))))
+        Source<ByteString, NotUsed> messages = Source.unfoldAsync(
+                        NotUsed.getInstance(),
+                        state -> requests.whenReady().thenApply(ready -> Optional.of(Pair.create(state, state))))
                 .map(ready -> nextMessage())
                 .takeWhile(Optional::isPresent)
                 .map(Optional::get);

@@ -75,9 +75,10 @@ final class GrpcHeaders {
     /** Returns the trailers of a response that has a strict entity. */
     static Http2Headers trailersOf(HttpResponse response) {
         Http2Headers trailers = new DefaultHttp2Headers(false);
-        response.getAttribute(AttributeKeys.trailer).ifPresent(attribute -> CollectionConverters.asJava(
-                        ((akka.http.scaladsl.model.Trailer) attribute).headers())
-                .forEach(header -> trailers.add(header._1(), header._2())));
+        response.getAttribute(AttributeKeys.trailer)
+                .ifPresent(attribute -> CollectionConverters.asJava(
+                                ((akka.http.scaladsl.model.Trailer) attribute).headers())
+                        .forEach(header -> trailers.add(header._1(), header._2())));
         return trailers;
     }
 

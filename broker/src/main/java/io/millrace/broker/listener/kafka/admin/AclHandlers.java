@@ -102,12 +102,15 @@ final class AclHandlers {
                 .mapToObj(from -> rules.subList(from, Math.min(rules.size(), from + size)))
                 .toList();
         return new EntryRunner(request)
-                .change(parts, this::createValid, (part, outcome) -> part.stream()
-                        .map(rule -> rule.value().isPresent() ? outcome : rule.error())
-                        .map(error -> new AclCreationResult()
-                                .setErrorCode(error.code())
-                                .setErrorMessage(error.message()))
-                        .toList())
+                .change(
+                        parts,
+                        this::createValid,
+                        (part, outcome) -> part.stream()
+                                .map(rule -> rule.value().isPresent() ? outcome : rule.error())
+                                .map(error -> new AclCreationResult()
+                                        .setErrorCode(error.code())
+                                        .setErrorMessage(error.message()))
+                                .toList())
                 .thenApply(results -> new CreateAclsResponseData()
                         .setResults(results.stream().flatMap(List::stream).toList()));
     }
@@ -139,12 +142,14 @@ final class AclHandlers {
                                     .setErrorCode(filter.error().code())
                                     .setErrorMessage(filter.error().message()))
                             .toList();
-                    deleted.stream().map(AclHandlers::toKafka).forEach(rule -> matching(filters, rule)
-                            .limit(Math.max(1, REPORTED_MATCHES_MAX / deleted.size()))
-                            .forEach(index -> results.get(index)
-                                    .matchingAcls()
-                                    .add(DeleteAclsResponse.matchingAcl(
-                                            rule, io.millrace.shaded.kafka.common.requests.ApiError.NONE))));
+                    deleted.stream()
+                            .map(AclHandlers::toKafka)
+                            .forEach(rule -> matching(filters, rule)
+                                    .limit(Math.max(1, REPORTED_MATCHES_MAX / deleted.size()))
+                                    .forEach(index -> results.get(index)
+                                            .matchingAcls()
+                                            .add(DeleteAclsResponse.matchingAcl(
+                                                    rule, io.millrace.shaded.kafka.common.requests.ApiError.NONE))));
                     return new DeleteAclsResponseData().setFilterResults(results);
                 });
     }

@@ -64,8 +64,11 @@ final class BrokerConfigs {
                     ConfigType.STRING,
                     "security.enabled",
                     now -> listeners(now, NamedListener::security)),
-            new Alias("log.dirs", ConfigType.LIST, "data-dir", now -> now.dataDir()
-                    .toAbsolutePath()),
+            new Alias(
+                    "log.dirs",
+                    ConfigType.LIST,
+                    "data-dir",
+                    now -> now.dataDir().toAbsolutePath()),
             new Alias(
                     "socket.request.max.bytes",
                     ConfigType.INT,

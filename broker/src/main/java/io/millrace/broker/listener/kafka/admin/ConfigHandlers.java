@@ -52,7 +52,8 @@ import org.jspecify.annotations.Nullable;
 
 /** The handlers of DescribeConfigs, AlterConfigs and IncrementalAlterConfigs, for topics, brokers and groups. */
 final class ConfigHandlers {
-    private record Operation(String name, @Nullable OpType type, @Nullable String value) {}
+    private record Operation(
+            String name, @Nullable OpType type, @Nullable String value) {}
 
     /** The changes to one resource. Unless it is incremental, it resets all other settings. */
     private record Alteration(byte type, String name, List<Operation> operations, boolean incremental) {

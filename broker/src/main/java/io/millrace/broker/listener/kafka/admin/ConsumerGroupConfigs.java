@@ -34,12 +34,13 @@ final class ConsumerGroupConfigs {
 
     static CompletionStage<Stream<DescribeConfigsResourceResult>> describe(
             ConsumerGroupApi api, String group, RequestContext caller) {
-        return api.describeTimeouts(group, caller).thenApply(all -> all.stream()
-                .map(one -> ConfigHandlers.config(
-                        one.name(),
-                        String.valueOf(one.overrideMillis() > 0 ? one.overrideMillis() : one.defaultMillis()),
-                        one.overrideMillis() > 0 ? ConfigSource.GROUP_CONFIG : ConfigSource.DEFAULT_CONFIG,
-                        ConfigType.INT)));
+        return api.describeTimeouts(group, caller)
+                .thenApply(all -> all.stream()
+                        .map(one -> ConfigHandlers.config(
+                                one.name(),
+                                String.valueOf(one.overrideMillis() > 0 ? one.overrideMillis() : one.defaultMillis()),
+                                one.overrideMillis() > 0 ? ConfigSource.GROUP_CONFIG : ConfigSource.DEFAULT_CONFIG,
+                                ConfigType.INT)));
     }
 
     /** Applies a change that has only {@link #NAMES}. */

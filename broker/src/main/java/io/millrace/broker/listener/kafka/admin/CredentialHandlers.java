@@ -83,12 +83,14 @@ final class CredentialHandlers {
     CompletionStage<AlterUserScramCredentialsResponseData> alter(
             AlterUserScramCredentialsRequestData data, KafkaRequest request) {
         Map<String, UserChange> changes = new LinkedHashMap<>();
-        data.deletions().forEach(one -> changes.computeIfAbsent(one.name(), UserChange::new)
-                .delete()
-                .add(one));
-        data.upsertions().forEach(one -> changes.computeIfAbsent(one.name(), UserChange::new)
-                .set()
-                .add(one));
+        data.deletions()
+                .forEach(one -> changes.computeIfAbsent(one.name(), UserChange::new)
+                        .delete()
+                        .add(one));
+        data.upsertions()
+                .forEach(one -> changes.computeIfAbsent(one.name(), UserChange::new)
+                        .set()
+                        .add(one));
         return new EntryRunner(request)
                 .change(changes.values(), this::apply, (change, error) -> altered(change.user(), error))
                 .thenApply(results -> new AlterUserScramCredentialsResponseData().setResults(results));

@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param cause the error of the API, or null if the handler itself refused the entry
  */
-record EntryError(Errors error, @Nullable String message, @Nullable ApiError cause) {
+record EntryError(
+        Errors error, @Nullable String message, @Nullable ApiError cause) {
     static final EntryError NONE = new EntryError(Errors.NONE, null, null);
 
     /** A message can quote the request, and must still fit into a Kafka string. */

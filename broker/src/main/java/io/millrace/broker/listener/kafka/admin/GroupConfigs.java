@@ -55,11 +55,15 @@ final class GroupConfigs {
 
     /** Omits the settings that Kafka lacks, unless they are set. */
     CompletionStage<List<DescribeConfigsResourceResult>> describe(String group, RequestContext caller) {
-        return apis.queues().admin().forKafka().settings(group, caller).thenApply(found -> names().filter(
-                        name -> SETTINGS.findByAlias(name).isPresent()
-                                || found.overridden().contains(name))
-                .map(name -> config(name, found))
-                .toList());
+        return apis.queues()
+                .admin()
+                .forKafka()
+                .settings(group, caller)
+                .thenApply(found -> names().filter(
+                                name -> SETTINGS.findByAlias(name).isPresent()
+                                        || found.overridden().contains(name))
+                        .map(name -> config(name, found))
+                        .toList());
     }
 
     private static DescribeConfigsResourceResult config(String name, KafkaShareAdminApi.GroupSettings settings) {

@@ -51,7 +51,8 @@ import org.jspecify.annotations.Nullable;
 /** The handlers of DescribeLogDirs, ElectLeaders, AlterPartitionReassignments and ListPartitionReassignments. */
 final class PartitionHandlers {
     /** A requested reassignment. Its replicas are null for a cancellation. */
-    private record Target(String topic, int partition, @Nullable List<Integer> replicas) {}
+    private record Target(
+            String topic, int partition, @Nullable List<Integer> replicas) {}
 
     private final ClusterAdminApi admin;
     private final InspectionApi inspection;
@@ -106,8 +107,9 @@ final class PartitionHandlers {
                         (entry, context) -> elect(entry, data.electionType(), context),
                         PartitionHandlers::elected)
                 .thenApply(results -> new ElectLeadersResponseData()
-                        .setReplicaElectionResults(
-                                PartitionEntries.byTopic(results, (name, elected) -> new ReplicaElectionResult()
+                        .setReplicaElectionResults(PartitionEntries.byTopic(
+                                results,
+                                (name, elected) -> new ReplicaElectionResult()
                                         .setTopic(name)
                                         .setPartitionResult(elected))));
     }
@@ -171,8 +173,9 @@ final class PartitionHandlers {
                 .thenApply(results -> new AlterPartitionReassignmentsResponseData()
                         .setAllowReplicationFactorChange(mayResize)
                         .setErrorMessage(null)
-                        .setResponses(
-                                PartitionEntries.byTopic(results, (name, partitions) -> new ReassignableTopicResponse()
+                        .setResponses(PartitionEntries.byTopic(
+                                results,
+                                (name, partitions) -> new ReassignableTopicResponse()
                                         .setName(name)
                                         .setPartitions(partitions))));
     }
@@ -248,8 +251,9 @@ final class PartitionHandlers {
                         .toList())
                 .thenApply(results -> new ListPartitionReassignmentsResponseData()
                         .setErrorMessage(null)
-                        .setTopics(
-                                PartitionEntries.byTopic(results, (name, partitions) -> new OngoingTopicReassignment()
+                        .setTopics(PartitionEntries.byTopic(
+                                results,
+                                (name, partitions) -> new OngoingTopicReassignment()
                                         .setName(name)
                                         .setPartitions(partitions))));
     }

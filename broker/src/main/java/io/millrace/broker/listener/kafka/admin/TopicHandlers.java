@@ -99,8 +99,9 @@ final class TopicHandlers {
                                     creation(topic, data.topics().size());
                             boolean free = data.validateOnly() || existingPartitions(topic.name(), context) > 0;
                             return new MutationQuota(apis.quotas(), request, 6)
-                                    .run(free ? 0 : partitionCount(topic), () -> apis.admin()
-                                            .createTopic(creation, data.validateOnly(), context))
+                                    .run(
+                                            free ? 0 : partitionCount(topic),
+                                            () -> apis.admin().createTopic(creation, data.validateOnly(), context))
                                     .thenApply(response -> kept(
                                             created(creation, response.getTopic(), data.validateOnly(), context),
                                             request));
@@ -143,18 +144,16 @@ final class TopicHandlers {
     /** As in Kafka, an existing topic takes precedence over invalid arguments. Applications match that message. */
     private CreatableTopicResult notCreated(
             String name, EntryError error, Set<String> duplicates, KafkaRequest request) {
-        boolean exists =
-                switch (error.error()) {
-                    case TOPIC_ALREADY_EXISTS -> true;
-                    case INVALID_REQUEST,
-                            INVALID_CONFIG,
-                            INVALID_PARTITIONS,
-                            INVALID_REPLICATION_FACTOR,
-                            INVALID_REPLICA_ASSIGNMENT ->
-                        !duplicates.contains(name)
-                                && visibleId(name, request.context()).isPresent();
-                    default -> false;
-                };
+        boolean exists = switch (error.error()) {
+            case TOPIC_ALREADY_EXISTS -> true;
+            case INVALID_REQUEST,
+                    INVALID_CONFIG,
+                    INVALID_PARTITIONS,
+                    INVALID_REPLICATION_FACTOR,
+                    INVALID_REPLICA_ASSIGNMENT ->
+                !duplicates.contains(name) && visibleId(name, request.context()).isPresent();
+            default -> false;
+        };
         return new CreatableTopicResult()
                 .setName(name)
                 .setErrorCode(exists ? Errors.TOPIC_ALREADY_EXISTS.code() : error.code())
@@ -248,9 +247,10 @@ final class TopicHandlers {
                             Uuid id = topic.name() == null
                                     ? topic.topicId()
                                     : visibleId(topic.name(), context).orElse(Uuid.ZERO_UUID);
-                            return delete(topic, request, context).thenApply(name -> deleted(topic, EntryError.NONE)
-                                    .setName(name)
-                                    .setTopicId(id));
+                            return delete(topic, request, context)
+                                    .thenApply(name -> deleted(topic, EntryError.NONE)
+                                            .setName(name)
+                                            .setTopicId(id));
                         },
                         (topic, error) -> deleted(
                                 topic,
@@ -269,8 +269,9 @@ final class TopicHandlers {
             throw new Refusal(Errors.INVALID_REQUEST, "Give either the name or the id of a topic.");
         } else if (name != null) {
             var deletion = DeleteTopicRequest.newBuilder().setName(name).build();
-            return quota.run(existingPartitions(name, context), () -> apis.admin()
-                            .deleteTopic(deletion, context))
+            return quota.run(
+                            existingPartitions(name, context),
+                            () -> apis.admin().deleteTopic(deletion, context))
                     .thenApply(done -> name);
         }
         long id = topicIds.toTopicId(topic.topicId())
@@ -312,13 +313,15 @@ final class TopicHandlers {
                                         int added = topic.count()
                                                 - known.getTopics(0).getPartitionsCount();
                                         return new MutationQuota(apis.quotas(), request, 3)
-                                                .run(data.validateOnly() ? 0 : added, () -> apis.admin()
-                                                        .alterTopic(
-                                                                expansion,
-                                                                Map.of(),
-                                                                Map.of(),
-                                                                data.validateOnly(),
-                                                                context));
+                                                .run(
+                                                        data.validateOnly() ? 0 : added,
+                                                        () -> apis.admin()
+                                                                .alterTopic(
+                                                                        expansion,
+                                                                        Map.of(),
+                                                                        Map.of(),
+                                                                        data.validateOnly(),
+                                                                        context));
                                     });
                         },
                         (topic, error) -> new CreatePartitionsTopicResult()
@@ -354,11 +357,12 @@ final class TopicHandlers {
 
     CompletionStage<DeleteRecordsResponseData> deleteRecords(DeleteRecordsRequestData data, KafkaRequest request) {
         List<DeleteRecordsRequest> deletions = data.topics().stream()
-                .flatMap(topic -> topic.partitions().stream().map(one -> DeleteRecordsRequest.newBuilder()
-                        .setTopic(topic.name())
-                        .setPartition(one.partitionIndex())
-                        .setBeforeOffset(one.offset())
-                        .build()))
+                .flatMap(topic -> topic.partitions().stream()
+                        .map(one -> DeleteRecordsRequest.newBuilder()
+                                .setTopic(topic.name())
+                                .setPartition(one.partitionIndex())
+                                .setBeforeOffset(one.offset())
+                                .build()))
                 .toList();
         return new EntryRunner(request, data.timeoutMs())
                 .run(
@@ -367,8 +371,9 @@ final class TopicHandlers {
                                 .deleteRecords(deletion, context)
                                 .thenApply(done -> truncated(deletion, done.getLogStartOffset(), EntryError.NONE)),
                         (deletion, error) -> truncated(deletion, -1, error))
-                .thenApply(results ->
-                        PartitionEntries.byTopic(results, (name, partitions) -> new DeleteRecordsTopicResult()
+                .thenApply(results -> PartitionEntries.byTopic(
+                        results,
+                        (name, partitions) -> new DeleteRecordsTopicResult()
                                 .setName(name)
                                 .setPartitions(new DeleteRecordsPartitionResultCollection(partitions.iterator()))))
                 .thenApply(topics -> new DeleteRecordsResponseData()

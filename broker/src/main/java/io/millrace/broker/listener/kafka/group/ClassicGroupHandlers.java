@@ -81,7 +81,11 @@ final class ClassicGroupHandlers {
                         .setCanSkipAssignment(request.version() >= SKIP_ASSIGNMENT_VERSION))
                 .build();
         return send(
-                data.groupId(), join, request, reply -> joined(reply.getJoined()), error -> new JoinGroupResponseData()
+                data.groupId(),
+                join,
+                request,
+                reply -> joined(reply.getJoined()),
+                error -> new JoinGroupResponseData()
                         .setErrorCode(error)
                         .setMemberId(error == Errors.MEMBER_ID_REQUIRED.code() ? member.getId() : data.memberId())
                         .setProtocolName(request.version() >= NULL_PROTOCOL_VERSION ? null : ""));

@@ -146,13 +146,12 @@ public final class ConsumerGroupHandlers {
         } else if (error instanceof GroupError.FencedMemberEpoch) {
             return Errors.FENCED_MEMBER_EPOCH.code();
         } else if (error instanceof RequestError.InvalidRequest invalid) {
-            Errors code =
-                    switch (invalid.field()) {
-                        case "assignor" -> Errors.UNSUPPORTED_ASSIGNOR;
-                        case "pattern" -> Errors.INVALID_REGULAR_EXPRESSION;
-                        case ConsumerGroupApi.PROTOCOL_FIELD -> Errors.GROUP_ID_NOT_FOUND;
-                        default -> Errors.INVALID_REQUEST;
-                    };
+            Errors code = switch (invalid.field()) {
+                case "assignor" -> Errors.UNSUPPORTED_ASSIGNOR;
+                case "pattern" -> Errors.INVALID_REGULAR_EXPRESSION;
+                case ConsumerGroupApi.PROTOCOL_FIELD -> Errors.GROUP_ID_NOT_FOUND;
+                default -> Errors.INVALID_REQUEST;
+            };
             return code.code();
         }
         return GroupCalls.code(error);

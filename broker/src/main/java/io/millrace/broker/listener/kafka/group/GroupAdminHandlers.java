@@ -177,12 +177,16 @@ final class GroupAdminHandlers {
         if (!filter(data.typesFilter()).test(SHARE_TYPE)) {
             return CompletableFuture.completedFuture(Stream.empty());
         }
-        return apis.queues().admin().forKafka().listLocal(caller).thenApply(all -> all.entrySet().stream()
-                .map(group -> new ListedGroup()
-                        .setGroupId(group.getKey())
-                        .setProtocolType(SHARE_TYPE)
-                        .setGroupType(SHARE_TYPE)
-                        .setGroupState(GroupCalls.shareGroupState(group.getValue()))));
+        return apis.queues()
+                .admin()
+                .forKafka()
+                .listLocal(caller)
+                .thenApply(all -> all.entrySet().stream()
+                        .map(group -> new ListedGroup()
+                                .setGroupId(group.getKey())
+                                .setProtocolType(SHARE_TYPE)
+                                .setGroupType(SHARE_TYPE)
+                                .setGroupState(GroupCalls.shareGroupState(group.getValue()))));
     }
 
     private static Predicate<String> filter(List<String> accepted) {
@@ -193,12 +197,11 @@ final class GroupAdminHandlers {
 
     /** Native groups have the type {@code consumer}, because the coordinator assigns their partitions. */
     private static ListedGroup listed(ClassicGroupApi.GroupOverview group) {
-        String state =
-                switch (group.state()) {
-                    case EMPTY -> "Empty";
-                    case REBALANCING -> "Reconciling";
-                    case STABLE -> "Stable";
-                };
+        String state = switch (group.state()) {
+            case EMPTY -> "Empty";
+            case REBALANCING -> "Reconciling";
+            case STABLE -> "Stable";
+        };
         return new ListedGroup()
                 .setGroupId(group.group())
                 .setProtocolType(group.protocolType())
@@ -252,8 +255,10 @@ final class GroupAdminHandlers {
         return each(request, data.groupsNames().stream().distinct(), (group, caller) -> {
                     DeletableGroupResult result = new DeletableGroupResult().setGroupId(group);
                     return call(
-                            request, () -> deleteGroup(group, caller), done -> result, error -> result.setErrorMessage(
-                                            request.entryMessage(() -> KafkaErrors.message(error)))
+                            request,
+                            () -> deleteGroup(group, caller),
+                            done -> result,
+                            error -> result.setErrorMessage(request.entryMessage(() -> KafkaErrors.message(error)))
                                     .setErrorCode(code(error)));
                 })
                 .thenApply(results -> new DeleteGroupsResponseData()

@@ -318,8 +318,9 @@ final class GroupOffsetHandlers {
         Map<TopicRef, OffsetFetchResponseTopics> topics = new LinkedHashMap<>();
         for (FetchedPosition one : fetched) {
             Position position = one.position();
-            OffsetFetchResponseTopics topic =
-                    topics.computeIfAbsent(position.partition().topic(), ref -> new OffsetFetchResponseTopics()
+            OffsetFetchResponseTopics topic = topics.computeIfAbsent(
+                    position.partition().topic(),
+                    ref -> new OffsetFetchResponseTopics()
                             .setName(ref.name())
                             .setTopicId(Objects.requireNonNullElseGet(
                                     requestedIds.get(ref), () -> topicIds.toUuid(ref.id()))));

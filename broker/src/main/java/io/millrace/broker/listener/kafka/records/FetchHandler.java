@@ -190,12 +190,13 @@ final class FetchHandler {
                 }
                 topic.partitions().add(result(records, data, request.version(), leaders));
             }
-            routing.nodes(leaders, request.context()).forEach(node -> response.nodeEndpoints()
-                    .add(new FetchResponseData.NodeEndpoint()
-                            .setNodeId(node.id())
-                            .setHost(node.host())
-                            .setPort(node.port())
-                            .setRack(node.rack())));
+            routing.nodes(leaders, request.context())
+                    .forEach(node -> response.nodeEndpoints()
+                            .add(new FetchResponseData.NodeEndpoint()
+                                    .setNodeId(node.id())
+                                    .setHost(node.host())
+                                    .setPort(node.port())
+                                    .setRack(node.rack())));
             return response.setThrottleTimeMs(ThrottleTime.of(
                     request.version() >= CLIENT_PAUSES_VERSION,
                     fetched.throttleMillis(),

@@ -88,7 +88,8 @@ final class MetadataHandler {
     }
 
     /** A topic for the response, which is either found or has an error. */
-    private record Described(MetadataResponseTopic entry, @Nullable TopicInfo topic) {
+    private record Described(
+            MetadataResponseTopic entry, @Nullable TopicInfo topic) {
         boolean isUnknown() {
             return entry.errorCode() == Errors.UNKNOWN_TOPIC_OR_PARTITION.code();
         }
@@ -126,10 +127,13 @@ final class MetadataHandler {
      */
     private CompletionStage<List<Described>> awaitLeaders(List<Described> topics, KafkaRequest request) {
         List<BooleanSupplier> elections = new ArrayList<>();
-        topics.stream().map(Described::topic).filter(Objects::nonNull).forEach(topic -> topic.partitions().stream()
-                .filter(partition -> partition.leader().isEmpty())
-                .forEach(partition -> elections.add(() ->
-                        metadata.leader(topic.name(), partition.partition()).isPresent())));
+        topics.stream()
+                .map(Described::topic)
+                .filter(Objects::nonNull)
+                .forEach(topic -> topic.partitions().stream()
+                        .filter(partition -> partition.leader().isEmpty())
+                        .forEach(partition -> elections.add(() -> metadata.leader(topic.name(), partition.partition())
+                                .isPresent())));
         if (elections.isEmpty()) {
             return CompletableFuture.completedFuture(topics);
         }

@@ -62,9 +62,10 @@ final class OffsetLookupHandler {
         // A repeated partition gets one entry with an error, so the repetitions are counted before any lookup.
         Set<NamedPartition> seen = new HashSet<>();
         Map<NamedPartition, Integer> counts = new HashMap<>();
-        data.topics().forEach(topic -> topic.partitions()
-                .forEach(partition ->
-                        counts.merge(new NamedPartition(topic.name(), partition.partitionIndex()), 1, Integer::sum)));
+        data.topics()
+                .forEach(topic -> topic.partitions()
+                        .forEach(partition -> counts.merge(
+                                new NamedPartition(topic.name(), partition.partitionIndex()), 1, Integer::sum)));
         List<Slot> slots = new ArrayList<>();
         for (ListOffsetsTopic topic : data.topics()) {
             ListOffsetsTopicResponse results = new ListOffsetsTopicResponse().setName(topic.name());
@@ -126,7 +127,8 @@ final class OffsetLookupHandler {
                 Source source = new Source(topic.topic(), partition.partition(), partition.currentLeaderEpoch());
                 Search search = partition.leaderEpoch() < 0 ? Search.NOTHING : Search.CONFIRMED_LATEST;
                 slots.add(new Slot(
-                        new Lookup(source, search, -1, false), (found, code) -> result.setErrorCode((short) code)
+                        new Lookup(source, search, -1, false),
+                        (found, code) -> result.setErrorCode((short) code)
                                 .setEndOffset(found.offset())
                                 .setLeaderEpoch(Math.max(-1, Math.min(found.leaderEpoch(), partition.leaderEpoch())))));
             }

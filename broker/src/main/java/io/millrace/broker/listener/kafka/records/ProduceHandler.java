@@ -298,11 +298,13 @@ final class ProduceHandler {
         if (code != Errors.NOT_LEADER_OR_FOLLOWER) {
             return CompletableFuture.completedFuture(null);
         }
-        return routing.awaitLeader(topic, result.index()).thenRun(() -> routing.metadata()
-                .leader(topic, result.index())
-                .filter(leader -> version >= LEADER_HINT_VERSION)
-                .ifPresent(leader ->
-                        result.currentLeader().setLeaderId(leader.broker()).setLeaderEpoch(leader.epoch())));
+        return routing.awaitLeader(topic, result.index())
+                .thenRun(() -> routing.metadata()
+                        .leader(topic, result.index())
+                        .filter(leader -> version >= LEADER_HINT_VERSION)
+                        .ifPresent(leader -> result.currentLeader()
+                                .setLeaderId(leader.broker())
+                                .setLeaderEpoch(leader.epoch())));
     }
 
     /** Names the invalid records, so that the client can resend the rest of their batch (KIP-467). */
@@ -361,12 +363,13 @@ final class ProduceHandler {
                 .map(partition -> partition.currentLeader().leaderId())
                 .filter(leader -> leader >= 0)
                 .collect(Collectors.toSet());
-        routing.nodes(leaders, request.context()).forEach(node -> response.nodeEndpoints()
-                .add(new ProduceResponseData.NodeEndpoint()
-                        .setNodeId(node.id())
-                        .setHost(node.host())
-                        .setPort(node.port())
-                        .setRack(node.rack())));
+        routing.nodes(leaders, request.context())
+                .forEach(node -> response.nodeEndpoints()
+                        .add(new ProduceResponseData.NodeEndpoint()
+                                .setNodeId(node.id())
+                                .setHost(node.host())
+                                .setPort(node.port())
+                                .setRack(node.rack())));
     }
 
     private static Stream<PartitionProduceResponse> partitions(ProduceResponseData response) {

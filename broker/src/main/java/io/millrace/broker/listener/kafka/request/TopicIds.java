@@ -38,9 +38,10 @@ public final class TopicIds {
     /** Threads may race to set the field, but they compute the same value. */
     private long clusterBits() {
         if (clusterBits == 0) {
-            String id = clusterId.get().orElseThrow(() -> new ClusterError.BrokerNotReady(
-                            List.of("it has not joined a cluster"))
-                    .asException());
+            String id = clusterId
+                    .get()
+                    .orElseThrow(() ->
+                            new ClusterError.BrokerNotReady(List.of("it has not joined a cluster")).asException());
             // The UUID's version bits are not zero. Without the sign bit, the Base64 form cannot start with a dash.
             clusterBits =
                     UUID.nameUUIDFromBytes(id.getBytes(StandardCharsets.UTF_8)).getMostSignificantBits()

@@ -95,12 +95,14 @@ final class ShareDescribeHandlers {
     }
 
     private Optional<TopicPartitions> allPartitions(String name, RequestContext caller) {
-        return apis.metadata().topic(name, caller).map(topic -> new TopicPartitions()
-                .setTopicId(ids.toUuid(topic.id()))
-                .setTopicName(name)
-                .setPartitions(topic.partitions().stream()
-                        .map(MetadataApi.PartitionInfo::partition)
-                        .toList()));
+        return apis.metadata()
+                .topic(name, caller)
+                .map(topic -> new TopicPartitions()
+                        .setTopicId(ids.toUuid(topic.id()))
+                        .setTopicName(name)
+                        .setPartitions(topic.partitions().stream()
+                                .map(MetadataApi.PartitionInfo::partition)
+                                .toList()));
     }
 
     CompletionStage<DescribeShareGroupOffsetsResponseData> offsets(
@@ -128,8 +130,9 @@ final class ShareDescribeHandlers {
             ShareGroupDescription group, DescribeShareGroupOffsetsRequestGroup wanted, RequestContext caller) {
         Set<NamedPartition> named = new HashSet<>();
         if (wanted.topics() != null) {
-            wanted.topics().forEach(topic -> topic.partitions()
-                    .forEach(one -> named.add(new NamedPartition(topic.topicName(), one))));
+            wanted.topics()
+                    .forEach(topic ->
+                            topic.partitions().forEach(one -> named.add(new NamedPartition(topic.topicName(), one))));
         }
         Map<String, List<DescribeShareGroupOffsetsResponsePartition>> byTopic = new TreeMap<>();
         for (ShareGroupPartition one : group.getPartitionsList()) {

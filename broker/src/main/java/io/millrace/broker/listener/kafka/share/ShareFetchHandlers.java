@@ -142,11 +142,14 @@ final class ShareFetchHandlers {
         }
 
         CompletionStage<ShareFetchResponseData> fetch(ShareFetchRequestData data) {
-            data.topics().forEach(topic -> topic.partitions()
-                    .forEach(one ->
-                            session.partitions.add(new SessionPartition(topic.topicId(), one.partitionIndex()))));
-            data.forgottenTopicsData().forEach(topic -> topic.partitions()
-                    .forEach(number -> session.partitions.remove(new SessionPartition(topic.topicId(), number))));
+            data.topics()
+                    .forEach(topic -> topic.partitions()
+                            .forEach(one -> session.partitions.add(
+                                    new SessionPartition(topic.topicId(), one.partitionIndex()))));
+            data.forgottenTopicsData()
+                    .forEach(topic -> topic.partitions()
+                            .forEach(number ->
+                                    session.partitions.remove(new SessionPartition(topic.topicId(), number))));
             if (session.partitions.size() > ShareSession.PARTITIONS_MAX) {
                 var unused = sessions.end(session, true, request.context());
                 throw new RequestError.InvalidRequest(
@@ -253,12 +256,11 @@ final class ShareFetchHandlers {
 
         /** An unknown group or member holds no leases, so it gets the same code as an expired lease. */
         private void notSettled(PartitionData result, ApiError error) {
-            Errors code =
-                    switch (KafkaErrors.of(error)) {
-                        case COORDINATOR_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER -> Errors.REQUEST_TIMED_OUT;
-                        case GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID -> Errors.INVALID_RECORD_STATE;
-                        default -> KafkaErrors.of(error);
-                    };
+            Errors code = switch (KafkaErrors.of(error)) {
+                case COORDINATOR_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER -> Errors.REQUEST_TIMED_OUT;
+                case GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID -> Errors.INVALID_RECORD_STATE;
+                default -> KafkaErrors.of(error);
+            };
             result.setAcknowledgeErrorCode(code.code())
                     .setAcknowledgeErrorMessage(request.entryMessage(() -> KafkaErrors.message(error)));
         }
@@ -332,9 +334,11 @@ final class ShareFetchHandlers {
 
         private PartitionData result(SessionPartition partition) {
             return results.computeIfAbsent(partition.topicId(), absent -> new TreeMap<>())
-                    .computeIfAbsent(partition.partition(), number -> new PartitionData()
-                            .setPartitionIndex(number)
-                            .setRecords(MemoryRecords.EMPTY));
+                    .computeIfAbsent(
+                            partition.partition(),
+                            number -> new PartitionData()
+                                    .setPartitionIndex(number)
+                                    .setRecords(MemoryRecords.EMPTY));
         }
     }
 

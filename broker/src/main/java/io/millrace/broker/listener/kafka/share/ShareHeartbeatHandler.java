@@ -133,10 +133,12 @@ final class ShareHeartbeatHandler {
                 .kafkaHeartbeat(subscriber, rack, request.context())
                 .thenApply(intervalMillis -> {
                     Map<Long, Integer> partitionCounts = new TreeMap<>();
-                    subscriber.topics().forEach(name -> apis.metadata()
-                            .topic(name, request.context())
-                            .ifPresent(topic -> partitionCounts.put(
-                                    topic.id(), topic.partitions().size())));
+                    subscriber
+                            .topics()
+                            .forEach(name -> apis.metadata()
+                                    .topic(name, request.context())
+                                    .ifPresent(topic -> partitionCounts.put(
+                                            topic.id(), topic.partitions().size())));
                     request.connectionState().put(new LastHeartbeat(subscriber, rack, partitionCounts));
                     return new ShareGroupHeartbeatResponseData()
                             .setMemberEpoch(MEMBER_EPOCH)

@@ -13,8 +13,7 @@ final class CallingThreadStreams {
     private CallingThreadStreams() {}
 
     private static Materializer start() {
-        String settings =
-                """
+        String settings = """
                 akka.daemonic = on
                 akka.actor.provider = local
                 akka.actor.default-dispatcher.executor = fork-join-executor

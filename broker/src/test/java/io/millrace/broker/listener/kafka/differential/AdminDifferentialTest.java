@@ -203,12 +203,11 @@ class AdminDifferentialTest extends DifferentialTest {
         compare(side -> {
             for (int i = 0; i < 25; i++) {
                 String name = side.name("t" + side.random.nextInt(2));
-                Side.Call call =
-                        switch (side.random.nextInt(3)) {
-                            case 0 -> create(side, name, "");
-                            case 1 -> delete(side, name);
-                            default -> expand(side, name, 1 + side.random.nextInt(3), "null");
-                        };
+                Side.Call call = switch (side.random.nextInt(3)) {
+                    case 0 -> create(side, name, "");
+                    case 1 -> delete(side, name);
+                    default -> expand(side, name, 1 + side.random.nextInt(3), "null");
+                };
                 call.compare("random", AdminDifferentialTest::withoutConfigs);
             }
         });

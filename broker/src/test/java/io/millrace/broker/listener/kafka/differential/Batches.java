@@ -61,8 +61,10 @@ final class Batches {
 
     /** Replaces the records of an uncompressed batch with compressed ones. */
     static byte[] withSection(byte[] batch, int codec, byte[] section) {
-        return edited(join(Arrays.copyOf(batch, RECORDS), section), bytes -> bytes.putInt(8, bytes.limit() - 12)
-                .putShort(ATTRIBUTES, (short) (bytes.getShort(ATTRIBUTES) | codec)));
+        return edited(
+                join(Arrays.copyOf(batch, RECORDS), section),
+                bytes -> bytes.putInt(8, bytes.limit() - 12)
+                        .putShort(ATTRIBUTES, (short) (bytes.getShort(ATTRIBUTES) | codec)));
     }
 
     static byte[] join(byte[] first, byte[] second) {

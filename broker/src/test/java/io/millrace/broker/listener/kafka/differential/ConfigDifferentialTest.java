@@ -91,8 +91,9 @@ class ConfigDifferentialTest extends DifferentialTest {
                 describe(side, BROKER, "", defaults.keySet().toArray(String[]::new))
                         .compare("cluster");
             } finally {
-                defaults.keySet().forEach(name -> alter(side, BROKER, "", name, DELETE, null)
-                        .get());
+                defaults.keySet()
+                        .forEach(name ->
+                                alter(side, BROKER, "", name, DELETE, null).get());
             }
             settled(side, before.name(), "cleanup.policy", "segment.ms").compare("deleted");
             describe(side, BROKER, "", defaults.keySet().toArray(String[]::new)).compare("deleted");
@@ -108,8 +109,10 @@ class ConfigDifferentialTest extends DifferentialTest {
                         List.of("leader.replication.throttled.rate", "follower.replication.throttled.rate")) {
                     alter(side, BROKER, "1", name, operation, "5000000").compare("throttle");
                     settled(side, topic).get();
-                    describe(side, BROKER, "1", name).compare("throttle", response -> response.findParents("readOnly")
-                            .size());
+                    describe(side, BROKER, "1", name)
+                            .compare(
+                                    "throttle",
+                                    response -> response.findParents("readOnly").size());
                 }
             }
         });

@@ -452,9 +452,13 @@ class GroupDifferentialTest extends DifferentialTest {
         }
 
         void list(String step) {
-            request(ApiKeys.LIST_GROUPS, "{}").compare(step, response -> response.findParents("groupId").stream()
-                    .filter(group -> group.get("groupId").asText().equals(id))
-                    .toList());
+            request(ApiKeys.LIST_GROUPS, "{}")
+                    .compare(
+                            step,
+                            response -> response.findParents("groupId").stream()
+                                    .filter(group ->
+                                            group.get("groupId").asText().equals(id))
+                                    .toList());
         }
     }
 }

@@ -116,8 +116,9 @@ class RecordsDifferentialTest extends DifferentialTest {
         batches.put("base offset", edited(plain("a"), bytes -> bytes.putLong(0, 5)));
         batches.put("offset gap", edited(plain("a"), bytes -> bytes.putInt(LAST_OFFSET_DELTA, 5)));
         batches.put("no records", edited(plain("a"), bytes -> bytes.putInt(COUNT, 0)));
-        batches.put("missing record", edited(plain("a"), bytes -> bytes.putInt(COUNT, 2)
-                .putInt(LAST_OFFSET_DELTA, 1)));
+        batches.put(
+                "missing record",
+                edited(plain("a"), bytes -> bytes.putInt(COUNT, 2).putInt(LAST_OFFSET_DELTA, 1)));
         batches.put("two batches", join(plain("a"), plain("b")));
         batches.put("undecodable magic", edited(plain("a"), bytes -> bytes.put(16, (byte) 3)));
         batches.put("undecodable codec", edited(plain("a"), bytes -> bytes.putShort(ATTRIBUTES, (short) 7)));
@@ -127,8 +128,9 @@ class RecordsDifferentialTest extends DifferentialTest {
         batches.put("before the base timestamp", edited(plain("a"), bytes -> bytes.put(RECORDS + 2, (byte) 1)));
         batches.put("wrong offset delta", edited(plain("a"), bytes -> bytes.put(RECORDS + 3, (byte) 2)));
         batches.put("reserved record attribute", edited(plain("a"), bytes -> bytes.put(RECORDS + 1, (byte) 1)));
-        batches.put("before 1970", edited(plain("a"), bytes -> bytes.putLong(BASE_TIMESTAMP, -5)
-                .putLong(MAX_TIMESTAMP, -5)));
+        batches.put(
+                "before 1970",
+                edited(plain("a"), bytes -> bytes.putLong(BASE_TIMESTAMP, -5).putLong(MAX_TIMESTAMP, -5)));
         compare(side -> {
             Topic topic = side.createTopic("a", 1);
             batches.forEach((step, batch) ->
@@ -354,23 +356,22 @@ class RecordsDifferentialTest extends DifferentialTest {
                 int offset = end + 1 - side.random.nextInt(12);
                 int count = 1 + side.random.nextInt(3);
                 // Fetches avoid limits between two batches, where Millrace may return one batch fewer.
-                Side.Call call =
-                        switch (side.random.nextInt(7)) {
-                            case 0 -> delete(side, topic, 0, Math.min(offset, end - 1));
-                            case 1 -> offset(side, topic, count == 3 ? TIMESTAMP + offset : -count);
-                            case 2, 3 -> fetch(side, topic, at(0, offset, count == 1 ? 1 : MIB));
-                            default -> {
-                                end += count;
-                                yield side.produce(
-                                        topic,
-                                        0,
-                                        batch(
-                                                side.random.nextBoolean() ? "none" : "snappy",
-                                                IntStream.range(end - count, end)
-                                                        .mapToObj(i -> record(TIMESTAMP + i))
-                                                        .toArray(SimpleRecord[]::new)));
-                            }
-                        };
+                Side.Call call = switch (side.random.nextInt(7)) {
+                    case 0 -> delete(side, topic, 0, Math.min(offset, end - 1));
+                    case 1 -> offset(side, topic, count == 3 ? TIMESTAMP + offset : -count);
+                    case 2, 3 -> fetch(side, topic, at(0, offset, count == 1 ? 1 : MIB));
+                    default -> {
+                        end += count;
+                        yield side.produce(
+                                topic,
+                                0,
+                                batch(
+                                        side.random.nextBoolean() ? "none" : "snappy",
+                                        IntStream.range(end - count, end)
+                                                .mapToObj(i -> record(TIMESTAMP + i))
+                                                .toArray(SimpleRecord[]::new)));
+                    }
+                };
                 call.compare("step " + step);
             }
         });

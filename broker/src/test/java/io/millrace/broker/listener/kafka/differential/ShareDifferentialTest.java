@@ -167,10 +167,12 @@ class ShareDifferentialTest extends DifferentialTest {
                 member.acknowledge(batch(1, 1, RELEASE)).compare("last");
                 side.fetch(target, 0, 0, 0)
                         .until(found -> found.findValue("highWatermark").asLong() == 2)
-                        .compare("dead letters", found -> found.findParents("headers").stream()
-                                .map(record ->
-                                        record.get("key") + " " + record.get("value") + " " + record.get("headers"))
-                                .toList());
+                        .compare(
+                                "dead letters",
+                                found -> found.findParents("headers").stream()
+                                        .map(record -> record.get("key") + " " + record.get("value") + " "
+                                                + record.get("headers"))
+                                        .toList());
             }
         });
     }
@@ -195,9 +197,12 @@ class ShareDifferentialTest extends DifferentialTest {
             member.acknowledge(batch(0, 0, REJECT)).compare("deleted");
             side.fetch(target, 0, 0, 0)
                     .until(found -> found.findValue("highWatermark").asLong() == 1)
-                    .compare("dead letter", found -> found.findParents("headers").stream()
-                            .map(record -> record.get("key") + " " + record.get("value") + " " + record.get("headers"))
-                            .toList());
+                    .compare(
+                            "dead letter",
+                            found -> found.findParents("headers").stream()
+                                    .map(record ->
+                                            record.get("key") + " " + record.get("value") + " " + record.get("headers"))
+                                    .toList());
         });
     }
 
@@ -454,9 +459,12 @@ class ShareDifferentialTest extends DifferentialTest {
         void inspect(String step) {
             side.request(ApiKeys.SHARE_GROUP_DESCRIBE, "{groupIds: [?, '']}", group)
                     .compare(step);
-            side.request(ApiKeys.LIST_GROUPS, "{}").compare(step, all -> all.findParents("groupId").stream()
-                    .filter(one -> one.get("groupId").asText().equals(group))
-                    .toList());
+            side.request(ApiKeys.LIST_GROUPS, "{}")
+                    .compare(
+                            step,
+                            all -> all.findParents("groupId").stream()
+                                    .filter(one -> one.get("groupId").asText().equals(group))
+                                    .toList());
             offsets().compare(step);
             offsets()
                     .with("{groups: [{groupId: ?, topics: [{topicName: 'missing', partitions: [0]}]}]}", group)

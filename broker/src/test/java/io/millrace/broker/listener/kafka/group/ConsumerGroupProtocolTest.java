@@ -202,8 +202,9 @@ class ConsumerGroupProtocolTest {
                 var started = consumer(assignor, settings);
                 running.add(started);
                 started.subscribe(List.of(TOPIC));
-                pollUntil(running, () -> running.stream()
-                        .allMatch(it -> it.assignment().size() == PARTITIONS / running.size()));
+                pollUntil(
+                        running,
+                        () -> running.stream().allMatch(it -> it.assignment().size() == PARTITIONS / running.size()));
 
                 assertThat(running.stream().flatMap(it -> it.assignment().stream()))
                         .doesNotHaveDuplicates();

@@ -335,8 +335,9 @@ class KafkaLeaderChangeTest {
                 KafkaTestClient acksOne = connect(leaderId)) {
             // At this version, only a leader serves the fetch. It ends with the first commit, or with the leadership.
             var poll = reader.send(fetch(topic, at(0, 0)).setMaxWaitMs(600_000), 10);
-            partition.replicaNodes().stream().filter(id -> id != leaderId).forEach(id -> BROKERS.get(id - 1)
-                    .close());
+            partition.replicaNodes().stream()
+                    .filter(id -> id != leaderId)
+                    .forEach(id -> BROKERS.get(id - 1).close());
 
             acksZero.send(produce(topic, 0, batch("zero")).setAcks((short) 0), 12);
             var response =

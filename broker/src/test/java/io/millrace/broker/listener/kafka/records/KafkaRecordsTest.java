@@ -638,8 +638,9 @@ class KafkaRecordsTest {
         properties.putAll(Map.of("client.id", "reader", "auto.offset.reset", "earliest"));
         try (var consumer = new KafkaConsumer<>(properties, new StringDeserializer(), new StringDeserializer())) {
             consumer.assign(List.of(new TopicPartition(topic, 0)));
-            Await.until("the record has arrived", () -> !consumer.poll(Duration.ofMillis(100))
-                    .isEmpty());
+            Await.until(
+                    "the record has arrived",
+                    () -> !consumer.poll(Duration.ofMillis(100)).isEmpty());
             assertThat(metric(consumer.metrics(), "fetch-throttle-time-max")).isEqualTo(5_000);
         }
     }
@@ -706,10 +707,12 @@ class KafkaRecordsTest {
     void fetchPassesTheGapsOfAnImportOrARecovery() throws IOException {
         String topic = topic(1);
         for (long offset : new long[] {0, 1_000}) {
-            byte[] gap = edited(Arrays.copyOf(batch("a"), RecordBatch.HEADER_SIZE), bytes -> bytes.putLong(0, offset)
-                    .putInt(8, bytes.limit() - 12)
-                    .putInt(23, 999)
-                    .putInt(57, 0));
+            byte[] gap = edited(
+                    Arrays.copyOf(batch("a"), RecordBatch.HEADER_SIZE),
+                    bytes -> bytes.putLong(0, offset)
+                            .putInt(8, bytes.limit() - 12)
+                            .putInt(23, 999)
+                            .putInt(57, 0));
             var unused = MessageServiceGrpc.newBlockingStub(broker.channel())
                     .produce(ProduceRequest.newBuilder()
                             .setTopic(topic)

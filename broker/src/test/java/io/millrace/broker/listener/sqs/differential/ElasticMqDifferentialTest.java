@@ -87,10 +87,11 @@ class ElasticMqDifferentialTest extends SqsTestBase {
 
     @TestFactory
     Stream<DynamicTest> randomCallsHaveTheSameResults() {
-        return Scale.CURRENT.seeds(20).stream().flatMap(seed -> Stream.of(false, true)
-                .map(isFifo -> dynamicTest(
-                        "seed " + seed + (isFifo ? ", FIFO" : ", standard"),
-                        () -> new RandomCalls(seed, isFifo, new SqsSide(sqs), new SqsSide(elasticMq)).run())));
+        return Scale.CURRENT.seeds(20).stream()
+                .flatMap(seed -> Stream.of(false, true)
+                        .map(isFifo -> dynamicTest(
+                                "seed " + seed + (isFifo ? ", FIFO" : ", standard"),
+                                () -> new RandomCalls(seed, isFifo, new SqsSide(sqs), new SqsSide(elasticMq)).run())));
     }
 
     private static void compare(String section, Consumer<SqsScenarios> scenario) throws IOException {

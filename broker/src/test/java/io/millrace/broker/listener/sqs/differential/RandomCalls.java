@@ -104,12 +104,13 @@ final class RandomCalls {
         var first = entries.get(0);
         both("send " + entries.stream().map(RandomCalls::describe).toList(), queue -> {
             if (count == 1) {
-                queue.sqs().sendMessage(it -> it.queueUrl(queue.url)
-                        .messageBody(first.messageBody())
-                        .messageAttributes(first.messageAttributes())
-                        .delaySeconds(first.delaySeconds())
-                        .messageGroupId(first.messageGroupId())
-                        .messageDeduplicationId(first.messageDeduplicationId()));
+                queue.sqs()
+                        .sendMessage(it -> it.queueUrl(queue.url)
+                                .messageBody(first.messageBody())
+                                .messageAttributes(first.messageAttributes())
+                                .delaySeconds(first.delaySeconds())
+                                .messageGroupId(first.messageGroupId())
+                                .messageDeduplicationId(first.messageDeduplicationId()));
             } else {
                 assertThat(queue.sqs()
                                 .sendMessageBatch(it -> it.queueUrl(queue.url).entries(entries))
@@ -198,9 +199,10 @@ final class RandomCalls {
                             .build())
                     .toList();
             if (entries.size() == 1) {
-                queue.sqs().changeMessageVisibility(it -> it.queueUrl(queue.url)
-                        .receiptHandle(queue.handle(bodies.get(0)))
-                        .visibilityTimeout(seconds));
+                queue.sqs()
+                        .changeMessageVisibility(it -> it.queueUrl(queue.url)
+                                .receiptHandle(queue.handle(bodies.get(0)))
+                                .visibilityTimeout(seconds));
             } else if (!entries.isEmpty()) {
                 assertThat(queue.sqs()
                                 .changeMessageVisibilityBatch(

@@ -48,12 +48,15 @@ final class SqsScenarios {
 
         String url = side.create("q-b");
         side.check("URL", () -> sqs.getQueueUrl(it -> it.queueName("q-a")));
-        side.check("list", () -> sqs.listQueues(it -> it.queueNamePrefix("q-")).queueUrls().stream()
-                .sorted()
-                .toList());
+        side.check(
+                "list",
+                () -> sqs.listQueues(it -> it.queueNamePrefix("q-")).queueUrls().stream()
+                        .sorted()
+                        .toList());
         side.check("list nothing", () -> sqs.listQueues(it -> it.queueNamePrefix("nothing")));
         side.check(
-                "list one", () -> sqs.listQueues(it -> it.queueNamePrefix("q-").maxResults(1))
+                "list one",
+                () -> sqs.listQueues(it -> it.queueNamePrefix("q-").maxResults(1))
                         .queueUrls()
                         .size());
 
@@ -165,13 +168,17 @@ final class SqsScenarios {
         send("send", url, it -> it.messageAttributes(Map.of("a.one", value, "a.two", value, "b", value)));
         receive("no attributes", url, it -> it.visibilityTimeout(0));
         for (String names : List.of("b", "a.*", ".*", "other")) {
-            receive("attributes " + names, url, it -> it.visibilityTimeout(0)
-                    .waitTimeSeconds(20)
-                    .messageAttributeNames(names));
+            receive(
+                    "attributes " + names,
+                    url,
+                    it -> it.visibilityTimeout(0).waitTimeSeconds(20).messageAttributeNames(names));
         }
-        receive("one system attribute", url, it -> it.visibilityTimeout(1)
-                .waitTimeSeconds(20)
-                .messageSystemAttributeNamesWithStrings("ApproximateReceiveCount"));
+        receive(
+                "one system attribute",
+                url,
+                it -> it.visibilityTimeout(1)
+                        .waitTimeSeconds(20)
+                        .messageSystemAttributeNamesWithStrings("ApproximateReceiveCount"));
         List<Message> expired = side.receive(url, 20);
         side.check("after the visibility timeout", () -> expired);
 
@@ -240,17 +247,22 @@ final class SqsScenarios {
         for (String id : List.of("", "a b", "é", "x".repeat(129))) {
             String label = id.length() > 128 ? "of 129 characters" : "'" + id + "'";
             send("group " + label, url, it -> it.messageGroupId(id).messageDeduplicationId("d" + id.length()));
-            send("deduplication id " + label, url, it -> it.messageGroupId("g" + id.length())
-                    .messageDeduplicationId(id));
+            send(
+                    "deduplication id " + label,
+                    url,
+                    it -> it.messageGroupId("g" + id.length()).messageDeduplicationId(id));
         }
-        send("delay", url, it -> it.messageGroupId("g")
-                .messageDeduplicationId("delay")
-                .delaySeconds(900));
+        send(
+                "delay",
+                url,
+                it -> it.messageGroupId("g").messageDeduplicationId("delay").delaySeconds(900));
         sqs.purgeQueue(it -> it.queueUrl(url));
 
         roundTrip("explicit id", url, it -> it.messageGroupId("g").messageDeduplicationId("!~"));
-        roundTrip("duplicate of a deleted message", url, it -> it.messageGroupId("g")
-                .messageDeduplicationId("!~"));
+        roundTrip(
+                "duplicate of a deleted message",
+                url,
+                it -> it.messageGroupId("g").messageDeduplicationId("!~"));
         side.check("enable deduplication by content", () -> {
             set(url, "ContentBasedDeduplication", "true");
             return side.attributes(url, "ContentBasedDeduplication");
@@ -261,11 +273,16 @@ final class SqsScenarios {
         String url = side.create(
                 "order.fifo", "FifoQueue", "true", "ContentBasedDeduplication", "true", "VisibilityTimeout", "3600");
         roundTrip("id from the content", url, it -> it.messageGroupId("g").messageBody("content"));
-        roundTrip("duplicate content in another group", url, it -> it.messageGroupId("h")
-                .messageBody("content"));
+        roundTrip(
+                "duplicate content in another group",
+                url,
+                it -> it.messageGroupId("h").messageBody("content"));
 
-        sendBatch("batch", url, Stream.of("a1", "b2", "c2", "d3").map(id -> entry(id, id.substring(1))
-                .messageGroupId("g")));
+        sendBatch(
+                "batch",
+                url,
+                Stream.of("a1", "b2", "c2", "d3")
+                        .map(id -> entry(id, id.substring(1)).messageGroupId("g")));
         List<Message> run = side.receiveAll(url);
         side.check("order", () -> run.stream().map(Message::body).toList());
         send("behind messages in flight", url, it -> it.messageGroupId("g").messageBody("4"));
@@ -290,8 +307,10 @@ final class SqsScenarios {
 
         String url = side.create("source", "RedrivePolicy", policy(arn, "2"), "VisibilityTimeout", "3600");
         side.check("policy", () -> side.attributes(url, "RedrivePolicy"));
-        side.check("is a source", () -> sqs.listDeadLetterSourceQueues(it -> it.queueUrl(dead)).queueUrls().stream()
-                .anyMatch(source -> source.endsWith("/source")));
+        side.check(
+                "is a source",
+                () -> sqs.listDeadLetterSourceQueues(it -> it.queueUrl(dead)).queueUrls().stream()
+                        .anyMatch(source -> source.endsWith("/source")));
         var value = MessageAttributeValue.builder()
                 .dataType("Number")
                 .stringValue("1")

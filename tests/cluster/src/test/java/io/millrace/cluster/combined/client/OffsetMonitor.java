@@ -52,18 +52,16 @@ final class OffsetMonitor implements AutoCloseable {
 
     void lookUp(Lookup lookup, TopicPartition partition) throws Exception {
         long since = history.now();
-        OffsetRange range =
-                switch (lookup) {
-                    case LINEARIZABLE -> linearizable(partition);
-                    case NATIVE ->
-                        client.reader(partition.topic(), partition.partition())
-                                .offsets(IsolationLevel.READ_UNCOMMITTED)
-                                .get();
-                    case KAFKA ->
-                        new OffsetRange(
-                                fromKafka(partition, OffsetSpec.earliest()), fromKafka(partition, OffsetSpec.latest()));
-                    case DESCRIPTION -> described(partition);
-                };
+        OffsetRange range = switch (lookup) {
+            case LINEARIZABLE -> linearizable(partition);
+            case NATIVE ->
+                client.reader(partition.topic(), partition.partition())
+                        .offsets(IsolationLevel.READ_UNCOMMITTED)
+                        .get();
+            case KAFKA ->
+                new OffsetRange(fromKafka(partition, OffsetSpec.earliest()), fromKafka(partition, OffsetSpec.latest()));
+            case DESCRIPTION -> described(partition);
+        };
         history.add(new Offsets(
                 lookup,
                 since,

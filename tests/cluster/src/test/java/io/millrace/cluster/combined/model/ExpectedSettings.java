@@ -104,8 +104,10 @@ final class ExpectedSettings {
     private Map<String, String> valuesOf(Described topic) {
         Map<String, String> values = new HashMap<>(topic.inherited());
         values.putAll(topic.settings());
-        values.keySet().removeIf(name -> periodsOf(topic.topic()).stream()
-                .noneMatch(period -> period.from() > 0 && period.settings().containsKey(name)));
+        values.keySet()
+                .removeIf(name -> periodsOf(topic.topic()).stream()
+                        .noneMatch(
+                                period -> period.from() > 0 && period.settings().containsKey(name)));
         return values;
     }
 

@@ -88,12 +88,11 @@ final class WriteChecks {
         long replayed = isReplayedAfter(timed.at()) ? 1 : 0;
         long originals = isScheduled(timed.event()) ? 1 + moves + replayed : 1;
         for (Origin origin : Origin.values()) {
-            long allowed =
-                    switch (origin) {
-                        case WRITER -> originals;
-                        case ROUTE -> originals * (1 + moves) + replayed;
-                        case PIPELINE -> originals + (view.isRecoveredAfter(timed.at()) ? 1 : 0);
-                    };
+            long allowed = switch (origin) {
+                case WRITER -> originals;
+                case ROUTE -> originals * (1 + moves) + replayed;
+                case PIPELINE -> originals + (view.isRecoveredAfter(timed.at()) ? 1 : 0);
+            };
             List<Entry> found = log.entriesOf(timed.event(), origin);
             if (found.size() > allowed) {
                 view.broken(origin == Origin.PIPELINE ? Rule.EXACTLY_ONCE : Rule.DUPLICATE, "repeated: " + found);
