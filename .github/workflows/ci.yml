@@ -36,10 +36,8 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/setup-java@v5
+      - uses: ./.github/actions/toolchain
         with:
-          distribution: temurin
-          java-version: 17
           cache: maven
       - name: Install the Visual C++ runtime that LevelDB needs
         if: runner.os == 'Windows'

@@ -37,8 +37,9 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0 # .ci/upgrade builds earlier commits
-      - name: Install the JDK and Maven
-        run: apt-get update -qq && apt-get install -y -qq --no-install-recommends openjdk-17-jdk maven
+      - uses: ./.github/actions/toolchain
+      - name: Download the package lists, in which the scripts find Debian's mirror
+        run: apt-get update -qq
       - name: Let the scripts read the git history
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2

@@ -3,8 +3,8 @@
 #   mvn -B -DskipTests clean package
 #   docker build -f deploy/docker/Dockerfile -t millrace:3.0.0 .
 
-# The base image needs Java 17 or later, glibc, bash and useradd.
-ARG BASE_IMAGE=docker.io/library/eclipse-temurin:17-jre
+# The base image needs Java 25 or later, glibc, bash and useradd.
+ARG BASE_IMAGE=docker.io/library/eclipse-temurin:25-jre
 
 FROM $BASE_IMAGE AS unpack
 ADD deploy/distribution/target/millrace-*.tar.gz /unpacked/
