@@ -18,6 +18,38 @@ require() {
         fail "micromamba could not install $package from conda-forge. Install it and put '$*' on the PATH."
 }
 
+has_node() {
+    local version
+    version=$(node --version 2>/dev/null) && hash npm 2>/dev/null && [[ $version =~ ^v([0-9]+) ]] &&
+        [ "${BASH_REMATCH[1]}" -ge 26 ]
+}
+
+# Installs Node.js 26 from conda-forge, unless that or a later version is on the PATH.
+require_node() {
+    has_node && return
+    PATH=$tools/nodejs-26/bin:$PATH
+    has_node && return
+    hash micromamba 2>/dev/null ||
+        fail "Node.js 26 or later with npm was not found. Install it, or micromamba so that this script can."
+    micromamba create -q -y -p "$tools/nodejs-26" -c conda-forge nodejs=26 >&2 ||
+        fail "micromamba could not install Node.js 26 from conda-forge. Install it and put it on the PATH."
+    hash -r # The shell may remember the path of an older version.
+}
+
+# Prints the directory in which a command such as java or mvn is installed, which is the parent of its bin directory.
+home_of() {
+    dirname "$(dirname "$(readlink -f "$(command -v "$1")")")"
+}
+
+# Prints a line for apt's sources.list that selects Debian 13 on this machine's mirror.
+debian_13_source() {
+    local mirror
+    # shellcheck disable=SC2016 # apt-get expands the format.
+    mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' | grep '/debian/$' | sed -n 1p) ||
+        fail "apt-get knows no Debian mirror. Run this check on Debian, after 'apt-get update'."
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror trixie main"
+}
+
 # Installs confluent-kafka for Python in $tools/confluent-kafka, with the libraries that its serializers need.
 require_confluent_kafka() {
     [ -d "$tools/confluent-kafka/bin" ] ||
@@ -33,7 +65,7 @@ require_testcontainers() {
     if ! [[ $list -nt $project && $list -nt pom.xml ]]; then
         rm -f "$list" # Maven would not update the time of a file whose content stays the same.
         mvn -B -q -f "$project" -Dkafka.version="$(sed -n 's,.*<kafka.version>\(.*\)</.*,\1,p' pom.xml)" \
-            org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath -Dmdep.outputFile="$list" >&2
+            org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath -Dmdep.outputFile="$list" >&2
     fi
     # shellcheck disable=SC2034 # The caller uses it.
     testcontainers=$(cat "$list")
