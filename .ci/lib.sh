@@ -54,8 +54,8 @@ debian_13_source() {
 require_confluent_kafka() {
     [ -d "$tools/confluent-kafka/bin" ] ||
         micromamba create -q -y -p "$tools/confluent-kafka" -c conda-forge python-confluent-kafka=2.14.0 \
-            python=3.13 attrs=26.1 authlib=1.6 cachetools=7.2 httpx=0.28 fastavro=1.12 jsonschema=4.26 orjson=3.12 \
-            protobuf=7.34 googleapis-common-protos=1.75 >&2 ||
+            python=3.12 attrs=26.1 authlib=1.6 cachetools=7.2 httpx=0.28 fastavro=1.12 jsonschema=4.26 orjson=3.12 \
+            protobuf=7.35 googleapis-common-protos=1.75 >&2 ||
         fail "micromamba could not install confluent-kafka from conda-forge."
 }
 
