@@ -7,6 +7,7 @@ import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.channels.WritableByteChannel;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -17,13 +18,14 @@ import java.util.UUID;
 import java.util.regex.Pattern;
 
 /**
- * The file operations that differ between Windows and other systems. Elsewhere, each is the plain POSIX operation. On
- * Windows, some are weaker after a crash, so that platform is for development only. Not part of the client's API.
+ * The file operations that differ between Windows and other systems. On Linux and macOS, each is the plain POSIX
+ * operation. On Windows, some are weaker after a power failure, so that platform is for development only. Not part of
+ * the client's API.
  */
 public final class PlatformFiles {
     public static final boolean IS_WINDOWS = File.separatorChar == '\\';
 
-    /** On Windows, a file that the JDK has opened for direct I/O stays open after it is closed, and keeps its space. */
+    /** On Windows, the JDK leaks a handle of each file that it opens for direct I/O, so a deletion frees no space. */
     public static final boolean ALLOWS_DIRECT_IO = !IS_WINDOWS;
 
     /** Device names with any extension, names that end with a dot or a space, and names with a reserved character. */
@@ -77,8 +79,8 @@ public final class PlatformFiles {
     /**
      * Renames a file atomically, and replaces the target even if a channel has it open.
      *
-     * <p>Windows can rename and delete such a file, but cannot replace it. The target is then renamed first. A crash
-     * between the two renames leaves no file with its name.
+     * <p>Windows can rename and delete such a file, but cannot replace it. The target is then renamed first. A kill
+     * between the two renames leaves no file with its name, until {@link #recover} restores it.
      */
     public static void replace(Path source, Path target) throws IOException {
         try {
@@ -92,7 +94,7 @@ public final class PlatformFiles {
     }
 
     static void replaceInTwoSteps(Path source, Path target) throws IOException {
-        Path replaced = target.resolveSibling(UUID.randomUUID() + ".replaced");
+        Path replaced = replacedName(target);
         Files.move(target, replaced, StandardCopyOption.ATOMIC_MOVE);
         try {
             Files.move(source, target, StandardCopyOption.ATOMIC_MOVE);
@@ -101,6 +103,31 @@ public final class PlatformFiles {
             throw e;
         }
         Files.delete(replaced);
+    }
+
+    /** The name is unique, because Windows reserves the name of a deleted file for as long as it is open. */
+    static Path replacedName(Path target) {
+        return target.resolveSibling(target.getFileName() + "." + UUID.randomUUID() + ".replaced");
+    }
+
+    /** Undoes or completes each {@link #replace} that a kill has interrupted in this directory. */
+    public static void recover(Path directory) throws IOException {
+        if (IS_WINDOWS) {
+            recoverReplacedFiles(directory);
+        }
+    }
+
+    static void recoverReplacedFiles(Path directory) throws IOException {
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*.*.replaced")) {
+            for (Path replaced : files) {
+                String name = replaced.getFileName().toString().replaceFirst("\\.[^.]*\\.replaced$", "");
+                if (Files.exists(directory.resolve(name))) {
+                    Files.deleteIfExists(replaced);
+                } else {
+                    Files.move(replaced, directory.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+                }
+            }
+        }
     }
 
     /**
@@ -119,8 +146,8 @@ public final class PlatformFiles {
     }
 
     /**
-     * Performs {@link FileChannel#transferTo}. On Windows, the JDK would map the file for a socket, and a mapped file
-     * cannot be deleted or truncated. It copies the bytes instead for a channel of a class that it does not know.
+     * Performs {@link FileChannel#transferTo}. On Windows, the JDK maps the file into memory if the target is a
+     * socket, and a mapped file cannot be deleted or truncated. Wrapping the socket makes the JDK copy the bytes instead.
      */
     public static long transfer(FileChannel file, long position, long bytes, WritableByteChannel socket)
             throws IOException {

@@ -43,6 +43,19 @@ class PlatformFilesTest {
     }
 
     @Test
+    void recoveryUndoesOrCompletesInterruptedReplacements() throws IOException {
+        Files.writeString(PlatformFiles.replacedName(directory.resolve("after-first.rename")), "old");
+        Files.writeString(PlatformFiles.replacedName(directory.resolve("after-second.rename")), "old");
+        Files.writeString(directory.resolve("after-second.rename"), "new");
+
+        PlatformFiles.recoverReplacedFiles(directory);
+
+        assertThat(directory.resolve("after-first.rename")).hasContent("old");
+        assertThat(directory.resolve("after-second.rename")).hasContent("new");
+        assertThat(directory.toFile().list()).hasSize(2);
+    }
+
+    @Test
     void failedFsyncIsAnError() throws IOException {
         PlatformFiles.fsync(directory);
 

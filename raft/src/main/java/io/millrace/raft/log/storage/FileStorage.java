@@ -33,6 +33,7 @@ public final class FileStorage implements Storage {
                 created = created.getParent()) {
             PlatformFiles.fsync(created.getParent());
         }
+        PlatformFiles.recover(absolute);
         return new FileStorage(absolute);
     }
 
