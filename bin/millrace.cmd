@@ -29,6 +29,8 @@ set "BROKER_PATH=%BROKER_DIR%\millrace-broker.jar;%BROKER_LIB%\*"
 if "%~1 %~2"=="broker start" goto broker
 if "%~1"=="log" goto offline
 if "%~1"=="recover" goto offline
+if "%~1"=="class-archives" goto not_available
+if "%~1"=="simulate" goto not_available
 
 rem The quickstart starts its brokers through this script, and other commands use its cluster by default.
 set "MILLRACE_QUICKSTART_HOME=%ROOT%"
@@ -50,6 +52,10 @@ set ARGUMENTS=%*
 set ARGUMENTS=%ARGUMENTS:*start=%
 "%JAVA%" %FLAGS% %MILLRACE_JAVA_OPTS% %MILLRACE_BROKER_JAVA_OPTS% -cp "%BROKER_PATH%" io.millrace.broker.Main %ARGUMENTS%
 exit /b %ERRORLEVEL%
+
+:not_available
+echo millrace: %~1 is not available on Windows 1>&2
+exit /b 2
 
 :not_built
 echo millrace: the sources are not built: run 'mvn package -DskipTests' in "%ROOT%" 1>&2

@@ -90,9 +90,10 @@
                     <patternset includes="google/protobuf/descriptor.proto"/>
                   </unzip>
                   <!--
-                    Akka's plugin cannot be given a protoc. It downloads one without Maven's credentials, unless its
-                    cache has the program and a recent list of versions, which may be empty. The copies may fail if
-                    another user of the machine has already filled the cache.
+                    Akka's plugin downloads protoc through protoc-jar, without Maven's credentials. To prevent that,
+                    copy this plugin's dependency protoc (an .exe on every system) into protoc-jar's cache. Also write
+                    a new, empty maven-metadata.xml, or protoc-jar downloads that file. The copies may fail if another
+                    user of the machine has already filled the cache.
                   -->
                   <property name="cache" value="${java.io.tmpdir}/protocjar.webcache/com/google/protobuf/protoc"/>
                   <copy todir="${cache}/${protobuf.version}" flatten="true" failonerror="false">
@@ -131,6 +132,7 @@
           </execution>
         </executions>
         <dependencies>
+          <!-- Not a library: select-protos copies this program. -->
           <dependency>
             <groupId>com.google.protobuf</groupId>
             <artifactId>protoc</artifactId>

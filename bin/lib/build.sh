@@ -8,7 +8,7 @@ is_stale() {
   [ ! -e "$output" ] || [ -n "$(find "$@" -newer "$output" -print 2>/dev/null | head -n 1)" ]
 }
 
-# A process that holds the build lock, or is trying to take it, has a directory with this prefix and its pid as the name.
+# A process that holds or requests the build lock creates the directory target/build.lock.PID.
 BUILD_LOCK="$MILLRACE_HOME/target/build.lock."
 
 # build_unless CHECK BUILD [ARGUMENT...] runs the function BUILD unless the function CHECK succeeds. Only one process

@@ -26,7 +26,7 @@ refuse() {
 }
 
 # Sets the variable MILLRACE_$1 to $2, unless it is already set.
-default() {
+set_if_unset() {
   local variable=MILLRACE_$1
   export "$variable=${!variable-$2}"
 }
@@ -52,7 +52,7 @@ translate_settings() {
       TRANSACTION_STATE_LOG_MIN_ISR | TRANSACTION_STATE_LOG_REPLICATION_FACTOR) ;;
       *)
         if [ -n "${SETTINGS[$name]:-}" ]; then
-          default "${SETTINGS[$name]}" "${!variable}"
+          set_if_unset "${SETTINGS[$name]}" "${!variable}"
         else
           echo "millrace: $variable is ignored. See /opt/millrace/testkit/README.md#testcontainers." >&2
         fi
@@ -76,12 +76,12 @@ translate_listeners() {
     address=$(lookup "${KAFKA_LISTENERS:-}" "$name://") ||
       refuse "the listener $name is advertised, but KAFKA_LISTENERS is '${KAFKA_LISTENERS:-}'. Add it there."
     if [ -z "$hosts" ]; then section=CLIENT; else section=LISTENERS_${name//-/_}; fi
-    default "${section^^}_PORT" "${address##*:}"
-    default "${section^^}_ADVERTISED_HOST" "$host"
-    default "${section^^}_ADVERTISED_PORT" "${listener##*:}"
+    set_if_unset "${section^^}_PORT" "${address##*:}"
+    set_if_unset "${section^^}_ADVERTISED_HOST" "$host"
+    set_if_unset "${section^^}_ADVERTISED_PORT" "${listener##*:}"
     hosts+=${hosts:+,}$host
   done
-  default HTTP_ALLOWED_HOSTS "$hosts"
+  set_if_unset HTTP_ALLOWED_HOSTS "$hosts"
 }
 
 # The image needs no curl for this, and a second JVM would slow the start of the broker.
@@ -104,13 +104,13 @@ report_readiness() {
   refuse "KAFKA_ADVERTISED_LISTENERS is not set. This script is for Testcontainers; otherwise pass --dev to the image."
 translate_settings
 translate_listeners
-default CLIENT_HOST 0.0.0.0
-default HTTP_HOST 0.0.0.0
-default HTTP_ADVERTISED_HOST localhost
-default SECURITY_ALLOW_INSECURE true
-default AUTO_CREATE_TOPICS on
-default CLUSTER_BOOTSTRAP_DELAY 0
-default CLUSTER_METADATA_VOTERS "${MILLRACE_BROKER_ID:-1}"
+set_if_unset CLIENT_HOST 0.0.0.0
+set_if_unset HTTP_HOST 0.0.0.0
+set_if_unset HTTP_ADVERTISED_HOST localhost
+set_if_unset SECURITY_ALLOW_INSECURE true
+set_if_unset AUTO_CREATE_TOPICS on
+set_if_unset CLUSTER_BOOTSTRAP_DELAY 0
+set_if_unset CLUSTER_METADATA_VOTERS "${MILLRACE_BROKER_ID:-1}"
 
 echo "millrace: security is off. Any client that reaches a port can read and delete all data." >&2
 report_readiness &

@@ -28,7 +28,7 @@ final class Commands {
         this.environment = environment;
     }
 
-    /** Returns the environment of a client of this cluster. The user's own variables are meant for another one. */
+    /** Returns the environment of a client of this cluster, without the user's settings for a different cluster. */
     static Map<String, String> environmentFor(ClusterPlan plan, Map<String, String> inherited) {
         Map<String, String> environment = new HashMap<>(inherited);
         for (Setting setting : Setting.values()) {

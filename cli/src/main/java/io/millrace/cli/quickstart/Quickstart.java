@@ -197,7 +197,7 @@ final class Quickstart {
         Files.move(partial, directory.security());
     }
 
-    /** A signal first ends the start, so that no broker starts after the others have been stopped. */
+    /** On Ctrl-C, waits for the starting thread to end and then stops the brokers, so that none starts afterwards. */
     private void startBrokersOrStopOnSignal(ClusterPlan plan, StartOptions options) {
         Thread starter = Thread.currentThread();
         CompletableFuture<Boolean> ended = new CompletableFuture<>();

@@ -33,7 +33,7 @@ import picocli.CommandLine.Spec;
         customSynopsis = "millrace quickstart [start|status|stop] [OPTION...]",
         description = "Start a local cluster of three brokers and send a file through it."
                 + " Manage it with 'quickstart status' and 'quickstart stop'.",
-        footer = {"", "A data directory keeps --secure and --tiered. It keeps its ports until you give other ones."})
+        footer = {"", "Later starts with the same data directory reuse --secure, --tiered and the ports."})
 public final class QuickstartCommand implements Callable<Integer> {
     private final Console console;
     private final ToIntBiFunction<Console, String[]> cli;
@@ -83,9 +83,9 @@ public final class QuickstartCommand implements Callable<Integer> {
     @Option(
             names = "--data-dir",
             paramLabel = "DIR",
-            description = "The directory for data, configuration and logs. Default: $MILLRACE_QUICKSTART_DATA_DIR, or"
-                    + " 'data' in a checkout, in ~/.local/state/millrace or, on Windows, in"
-                    + " %%LOCALAPPDATA%%\\millrace.")
+            description = "The directory for data, configuration and logs. Default: $MILLRACE_QUICKSTART_DATA_DIR if"
+                    + " it is set; otherwise 'data' in a checkout, or ~/.local/state/millrace/data (on Windows,"
+                    + " %%LOCALAPPDATA%%\\millrace\\data).")
     private @Nullable String dataDir;
 
     @Option(

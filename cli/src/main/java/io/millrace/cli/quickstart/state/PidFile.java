@@ -51,7 +51,7 @@ public record PidFile(Path path) {
         return start.map(time -> process.pid() + " " + time + " " + path + "\n");
     }
 
-    /** Java adds the time of the boot to a start time, and Linux changes that whenever the clock is set. */
+    /** Returns the boot's id and the ticks since the boot. Java's own start time changes when the clock is set. */
     private static Optional<String> linuxStartTime(long pid) {
         String boot = readOrEmpty(Path.of("/proc/sys/kernel/random/boot_id")).strip();
         return ticksAtStart(readOrEmpty(Path.of("/proc/" + pid + "/stat"))).map(ticks -> boot + "+" + ticks);
