@@ -116,7 +116,7 @@ final class MessageReader {
             FieldDescriptor field = type.findFieldByNumber(WireFormat.getTagFieldNumber(tag));
             int wireType = WireFormat.getTagWireType(tag);
             if (field == null) {
-                if (!in.skipField(tag)) {
+                if (wireType == WireFormat.WIRETYPE_END_GROUP || !in.skipField(tag)) {
                     throw new SchemaException(type.getFullName() + ": unexpected end of a group");
                 }
             } else if (wireType == field.getLiteType().getWireType()) {
