@@ -604,10 +604,11 @@
       </dependency>
 
       <!-- The schema languages. The excluded libraries serve container files and code generation. -->
+      <!-- 2.x is the last line for Jackson 2. 3.x needs Jackson 3, and Akka needs Jackson 2. -->
       <dependency>
         <groupId>com.networknt</groupId>
         <artifactId>json-schema-validator</artifactId>
-        <version>1.5.9</version>
+        <version>2.0.8</version>
       </dependency>
       <dependency>
         <groupId>org.apache.avro</groupId>

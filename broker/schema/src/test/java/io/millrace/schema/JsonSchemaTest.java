@@ -8,10 +8,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.networknt.schema.JsonSchema;
-import com.networknt.schema.JsonSchemaFactory;
-import com.networknt.schema.SchemaValidatorsConfig;
-import com.networknt.schema.SpecVersion.VersionFlag;
+import com.networknt.schema.Schema;
+import com.networknt.schema.SchemaRegistry;
+import com.networknt.schema.SchemaRegistryConfig;
+import com.networknt.schema.SpecificationVersion;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.v1.SchemaDefinition;
 import io.millrace.schema.format.Budget;
@@ -37,9 +37,9 @@ class JsonSchemaTest {
     private static final String LATEST = "'$schema':'https://json-schema.org/draft/2020-12/schema',";
 
     @ParameterizedTest
-    @EnumSource(VersionFlag.class)
-    void everyDraftChecksSchemasAndPayloads(VersionFlag draft) {
-        String text = "{'$schema':'" + draft.getId()
+    @EnumSource(SpecificationVersion.class)
+    void everyDraftChecksSchemasAndPayloads(SpecificationVersion draft) {
+        String text = "{'$schema':'" + draft.getDialectId()
                 + "','additionalProperties':true,'properties':{'a':{'items':{'type':'string'}}}}";
 
         validate(schema(text), "{'a':['x'],'b':1}");
@@ -54,6 +54,8 @@ class JsonSchemaTest {
                 "http://127.0.0.1:1/a",
                 "file:///dev/zero",
                 "classpath:jsv-messages.properties",
+                "classpath:draft-07/../jsv-messages.properties",
+                "resource:draft-07/schema",
                 "a.json",
                 "http://json-schema.org/draft/../jsv-messages.properties"
             })
@@ -101,6 +103,20 @@ class JsonSchemaTest {
         assertThatThrownBy(() -> validate(schema, invalid))
                 .isInstanceOf(SchemaException.class)
                 .hasMessageContaining(error);
+    }
+
+    /** networknt 2 alone differs from networknt 1 in each case. Stored schemas must keep their results and messages. */
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
+            'minimum':2,'type':'string' | 1 | $: integer found, string expected
+            'not':{}                    | 1 | $: must not be valid to the schema "$.not" : {}
+            'multipleOf':100            | 1 | $: must be multiple of 100
+            'patternProperties':{'a':{'$id':'b','type':'null'}} | {'a':1} | $.a: integer found, null expected
+            'properties':{'$ref':{'enum':[2],'type':'object'}} | {'$ref':1} | $['$ref']: violates enum [2]
+            """)
+    void messagesAreStable(String keywords, String value, String message) {
+        assertThatThrownBy(() -> validate(schema("{" + LATEST + keywords + "}"), value))
+                .hasMessage(message);
     }
 
     @ParameterizedTest
@@ -253,8 +269,9 @@ class JsonSchemaTest {
                 .limit(120)
                 .map(value -> JsonTrees.readValue(json(value)))
                 .toList();
-        JsonSchemaFactory oracle = JsonSchemaFactory.getInstance(VersionFlag.V7);
-        var lazy = SchemaValidatorsConfig.builder().preloadJsonSchema(false).build();
+        var lazy = SchemaRegistryConfig.builder().preloadSchema(false).build();
+        SchemaRegistry oracle = SchemaRegistry.withDefaultDialect(
+                SpecificationVersion.DRAFT_7, builder -> builder.schemaRegistryConfig(lazy));
         int widenings = 0;
         for (int family = 0; family < Integer.getInteger("schema.families", 100); family++) {
             Map<ParsedSchema, BitSet> accepted = new LinkedHashMap<>();
@@ -262,8 +279,7 @@ class JsonSchemaTest {
                 var generator = new Generator(new Random(family * 7919L), random, family % 2 == 0);
                 String text = generator.document();
                 ParsedSchema schema = schema(text);
-                // In a branch of anyOf, networknt wrongly applies a single type beside a $ref of draft 7.
-                JsonSchema expected = oracle.getSchema(json(text.replaceAll("'type':('\\w+')", "'type':[$1]")), lazy);
+                Schema expected = oracle.getSchema(json(text));
                 var bits = new BitSet();
                 for (int i = 0; i < values.size(); i++) {
                     bits.set(i, expected.validate(values.get(i)).isEmpty());

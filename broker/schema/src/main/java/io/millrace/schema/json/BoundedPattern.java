@@ -1,7 +1,6 @@
 package io.millrace.schema.json;
 
 import com.google.re2j.Pattern;
-import com.networknt.schema.JsonSchemaException;
 import com.networknt.schema.regex.RegularExpression;
 import io.millrace.schema.format.Budget;
 import io.millrace.schema.format.RegularExpressions;
@@ -96,7 +95,7 @@ final class BoundedPattern implements RegularExpression {
         try {
             return matches(value, Evaluation.current().budget);
         } catch (SchemaException e) {
-            throw new JsonSchemaException(e.getMessage()); // networknt logs all other exceptions.
+            throw new com.networknt.schema.SchemaException(e.getMessage()); // networknt logs all other exceptions.
         }
     }
 

@@ -1,7 +1,7 @@
 package io.millrace.schema.json;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.networknt.schema.JsonSchema;
+import com.networknt.schema.Schema;
 import io.millrace.schema.format.Budget;
 import io.millrace.schema.format.SchemaException;
 import java.util.Objects;
@@ -27,7 +27,7 @@ final class Evaluation {
         return Objects.requireNonNull(CURRENT.get());
     }
 
-    boolean accepts(JsonSchema schema, JsonNode value) {
+    boolean accepts(Schema schema, JsonNode value) {
         CURRENT.set(this);
         try {
             return schema.validate(value).isEmpty();

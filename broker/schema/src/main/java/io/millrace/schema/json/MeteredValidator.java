@@ -3,50 +3,53 @@ package io.millrace.schema.json;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.BigIntegerNode;
 import com.fasterxml.jackson.databind.node.DecimalNode;
-import com.networknt.schema.AbstractJsonValidator;
+import com.networknt.schema.Error;
 import com.networknt.schema.ExecutionContext;
 import com.networknt.schema.FailFastAssertionException;
-import com.networknt.schema.JsonNodePath;
-import com.networknt.schema.JsonSchema;
-import com.networknt.schema.JsonValidator;
-import com.networknt.schema.Keyword;
-import com.networknt.schema.PathType;
+import com.networknt.schema.Schema;
 import com.networknt.schema.SchemaLocation;
-import com.networknt.schema.ValidationMessage;
+import com.networknt.schema.keyword.AbstractKeywordValidator;
+import com.networknt.schema.keyword.Keyword;
+import com.networknt.schema.keyword.KeywordValidator;
+import com.networknt.schema.path.NodePath;
+import com.networknt.schema.path.PathType;
 import io.millrace.schema.format.Budget;
 import io.millrace.schema.format.SchemaException;
+import java.text.NumberFormat;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** A keyword of a schema. It charges the work of networknt's validator to the current {@link Evaluation}. */
-final class MeteredValidator extends AbstractJsonValidator {
+final class MeteredValidator extends AbstractKeywordValidator {
     /** The keywords that this class evaluates, because networknt needs quadratic time if hash codes collide. */
     static final Set<String> EQUALITY = Set.of("enum", "const", "uniqueItems");
 
-    /** The result of every failure, so that networknt's sets of messages stay small. */
-    static final Set<ValidationMessage> FAILED = Set.of(ValidationMessage.builder()
-            .instanceLocation(new JsonNodePath(PathType.JSON_PATH))
-            .messageSupplier(() -> "it violates propertyNames")
-            .build());
+    /** The result of every failure, so that networknt's lists of errors stay small. */
+    static final Error FAILED =
+            Error.builder().messageSupplier(() -> "it violates propertyNames").build();
 
-    private final @Nullable JsonValidator delegate;
+    private final String name;
+    private final @Nullable KeywordValidator delegate;
     private final Set<String> allowed;
     private final long cost;
-    private @Nullable JsonSchema target;
+    private @Nullable Schema target;
     private boolean shared;
 
     /** The delegate is null for references and for {@link #EQUALITY}. */
     MeteredValidator(
             SchemaLocation location,
-            JsonNodePath path,
             Keyword keyword,
             JsonNode argument,
-            @Nullable JsonValidator delegate,
+            @Nullable KeywordValidator delegate,
             Budget memory) {
-        super(location, path, keyword, argument);
+        // networknt would move "type" to the front. The order of the keywords decides which violation is reported.
+        super(keyword.getValue().equals("type") ? "unsortedType" : keyword.getValue(), argument, location);
+        name = keyword.getValue();
         this.delegate = delegate;
         allowed = switch (keyword.getValue()) {
             case "enum" ->
@@ -64,53 +67,81 @@ final class MeteredValidator extends AbstractJsonValidator {
     }
 
     /** Sets the target of a reference during compilation. A shared target does not report what it has evaluated. */
-    void link(JsonSchema target, boolean shared) {
+    void link(Schema target, boolean shared) {
         this.target = target;
         this.shared = shared;
     }
 
-    @Nullable JsonSchema target() {
+    /** Returns the keyword as the schema spells it. */
+    String name() {
+        return name;
+    }
+
+    @Nullable Schema target() {
         return target;
     }
 
     @Override
-    public Set<ValidationMessage> validate(ExecutionContext context, JsonNode value, JsonNode root, JsonNodePath at) {
+    public void validate(ExecutionContext context, JsonNode value, JsonNode root, NodePath at) {
         Evaluation evaluation = Evaluation.current();
         evaluation.budget.spend(cost + costOf(value, context, at));
+        if (context.isUnevaluatedPropertiesPresent() || context.isUnevaluatedItemsPresent()) {
+            // networknt searches the enclosing schemas for the "unevaluated" keyword.
+            evaluation.budget.spend(context.getEvaluationSchema().size() / 8);
+        }
         if (++evaluation.depth > Evaluation.DEPTH_MAX) {
             throw new SchemaException("the value is nested too deeply, or the schema has a cycle of references");
         }
         Supplier<String> earlier = evaluation.violation;
-        Set<ValidationMessage> messages;
+        List<Error> outer = context.getErrors();
+        List<Error> errors = new ArrayList<>();
+        context.setErrors(errors);
         try {
             context.setFailFast(true);
-            messages = evaluate(context, value, root, at, evaluation);
+            evaluate(context, value, root, at, evaluation);
         } catch (FailFastAssertionException e) {
-            messages = e.getValidationMessages();
+            errors = e.getErrors();
         }
+        context.setErrors(outer);
         evaluation.depth--;
-        if (messages.isEmpty()) {
+        if (errors.isEmpty()) {
             evaluation.violation = earlier;
-            return Set.of();
+            return;
         }
-        evaluation.budget.spend(40);
-        ValidationMessage first = messages.iterator().next();
-        if (first.getType() != null) {
-            evaluation.violation = first::getMessage;
+        // After a failure, networknt compares the path of each annotation of the value with the current path.
+        evaluation.budget.spend(40
+                + annotations(context, at) * (1 + context.getEvaluationSchema().size() / 2));
+        Error first = errors.getFirst();
+        if (first.getKeyword() != null) {
+            NodePath path = context.getEvaluationPath();
+            evaluation.violation = () -> describe(first, path);
         }
-        return FAILED;
+        outer.add(FAILED);
     }
 
-    private Set<ValidationMessage> evaluate(
-            ExecutionContext context, JsonNode value, JsonNode root, JsonNodePath at, Evaluation evaluation) {
+    /** Returns the message of a violation. Clients see it, so its wording must not follow networknt's releases. */
+    private String describe(Error error, NodePath path) {
+        NodePath at = error.getInstanceLocation();
+        return switch (name) {
+            case "not" -> at + ": must not be valid to the schema \"" + path + "\" : " + getSchemaNode();
+            case "multipleOf" ->
+                at + ": must be multiple of "
+                        + NumberFormat.getInstance(Locale.ROOT)
+                                .format(getSchemaNode().decimalValue());
+            default -> error.toString();
+        };
+    }
+
+    private void evaluate(ExecutionContext context, JsonNode value, JsonNode root, NodePath at, Evaluation evaluation) {
         if (target != null) {
-            return target.validate(
-                    shared ? new ExecutionContext(context.getExecutionConfig()) : context, value, root, at);
+            target.validate(shared ? new IsolatedContext(context) : context, value, root, at);
+            return;
         }
         if (delegate != null) {
-            return delegate.validate(context, exact(getKeyword(), value), root, at);
+            delegate.validate(context, exact(name, value), root, at);
+            return;
         }
-        boolean valid = switch (getKeyword()) {
+        boolean valid = switch (name) {
             case "enum", "const" -> allowed.contains(key(value, evaluation.budget));
             case "uniqueItems" ->
                 !value.isArray()
@@ -120,26 +151,28 @@ final class MeteredValidator extends AbstractJsonValidator {
                                         .distinct()
                                         .count()
                                 == value.size();
-            default -> throw new SchemaException(getKeyword() + " has several possible targets; use $ref");
+            default -> throw new SchemaException(name + " has several possible targets; use $ref");
         };
-        evaluation.violation = () -> at + ": violates " + getKeyword() + " " + getSchemaNode();
-        return valid ? Set.of() : FAILED;
+        evaluation.violation = () -> at + ": violates " + name + " " + getSchemaNode();
+        if (!valid) {
+            context.getErrors().add(FAILED);
+        }
     }
 
-    private long costOf(JsonNode value, ExecutionContext context, JsonNodePath at) {
-        return switch (getKeyword()) {
+    private long costOf(JsonNode value, ExecutionContext context, NodePath at) {
+        return switch (name) {
             case "minLength", "maxLength" -> value.asText().length() / 8;
             case "items", "contains", "additionalProperties", "patternProperties", "propertyNames" -> 4L * value.size();
             case "unevaluatedItems", "unevaluatedProperties" -> {
-                long work = (long) value.size()
-                        + context.getAnnotations()
-                                .asMap()
-                                .getOrDefault(at, List.of())
-                                .size();
+                long work = value.size() + annotations(context, at);
                 yield work * (20 + work);
             }
             default -> digits(value);
         };
+    }
+
+    private static long annotations(ExecutionContext context, NodePath at) {
+        return context.getAnnotations().asMap().getOrDefault(at, List.of()).size();
     }
 
     /** Returns a number in the representation that networknt does not round for this keyword. */
@@ -177,5 +210,35 @@ final class MeteredValidator extends AbstractJsonValidator {
         };
         budget.spend(10L + key.length() + digits(value));
         return key;
+    }
+
+    /** The context of a shared target. It reports errors to the enclosing context, but has its own annotations. */
+    private static final class IsolatedContext extends ExecutionContext {
+        private NodePath path = new NodePath(PathType.JSON_PATH);
+
+        IsolatedContext(ExecutionContext outer) {
+            super(outer.getExecutionConfig());
+            setErrors(outer.getErrors());
+        }
+
+        @Override
+        public NodePath getEvaluationPath() {
+            return path;
+        }
+
+        @Override
+        public void evaluationPathAddLast(String token) {
+            path = path.append(token);
+        }
+
+        @Override
+        public void evaluationPathAddLast(int token) {
+            path = path.append(token);
+        }
+
+        @Override
+        public void evaluationPathRemoveLast() {
+            path = path.getParent();
+        }
     }
 }

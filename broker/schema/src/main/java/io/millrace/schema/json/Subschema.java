@@ -3,9 +3,8 @@ package io.millrace.schema.json;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.BooleanNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
-import com.networknt.schema.JsonSchema;
-import com.networknt.schema.JsonValidator;
-import com.networknt.schema.SpecVersion.VersionFlag;
+import com.networknt.schema.Schema;
+import com.networknt.schema.SpecificationVersion;
 import io.millrace.schema.format.Budget;
 import io.millrace.schema.format.SchemaException;
 import java.util.ArrayDeque;
@@ -23,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 /** A node of a compiled schema, with the keywords that have an effect in its draft. Nodes are compared by identity. */
 record Subschema(JsonNode json, Document document) {
     /** The compiled form of each node that has a keyword, and of each pattern. */
-    record Document(IdentityHashMap<JsonNode, JsonSchema> schemas, Map<String, BoundedPattern> patterns) {}
+    record Document(IdentityHashMap<JsonNode, Schema> schemas, Map<String, BoundedPattern> patterns) {}
 
     static final Set<String> REFERENCES = Set.of("$ref", "$dynamicRef", "$recursiveRef");
 
@@ -32,25 +31,23 @@ record Subschema(JsonNode json, Document document) {
     }
 
     /** Returns the draft, or null for a node that has no keyword or is not a schema. */
-    @Nullable VersionFlag draft() {
-        JsonSchema schema = compiled();
-        return schema == null
-                ? null
-                : schema.getValidationContext().getMetaSchema().getSpecification();
+    @Nullable SpecificationVersion draft() {
+        Schema schema = compiled();
+        return schema == null ? null : schema.getSchemaContext().getDialect().getSpecificationVersion();
     }
 
     /** Includes {@code format}, because consumers may enforce it. */
     List<String> keywords() {
         Stream<String> format = json.has("format") ? Stream.of("format") : Stream.empty();
-        return Stream.concat(validators().stream().map(JsonValidator::getKeyword), format)
+        return Stream.concat(validators().stream().map(MeteredValidator::name), format)
                 .toList();
     }
 
     /** Returns the argument of a keyword or the target of a reference. A missing node accepts all values. */
     Subschema get(String keyword) {
-        for (JsonValidator validator : validators()) {
-            if (validator.getKeyword().equals(keyword)) {
-                JsonSchema target = ((MeteredValidator) validator).target();
+        for (MeteredValidator validator : validators()) {
+            if (validator.name().equals(keyword)) {
+                Schema target = validator.target();
                 return target == null ? child(keyword) : at(target.getSchemaNode());
             }
         }
@@ -111,7 +108,7 @@ record Subschema(JsonNode json, Document document) {
 
     boolean accepts(JsonNode value, Evaluation evaluation) {
         evaluation.budget.spend(20);
-        JsonSchema schema = compiled();
+        Schema schema = compiled();
         return schema == null ? !isFalse() : evaluation.accepts(schema, value);
     }
 
@@ -165,12 +162,16 @@ record Subschema(JsonNode json, Document document) {
         return json.isContainerNode() ? json.size() == other.json.size() : json.equals(other.json);
     }
 
-    private List<JsonValidator> validators() {
-        JsonSchema schema = compiled();
-        return schema == null ? List.of() : schema.getValidators();
+    private List<MeteredValidator> validators() {
+        Schema schema = compiled();
+        return schema == null
+                ? List.of()
+                : schema.getValidators().stream()
+                        .map(MeteredValidator.class::cast)
+                        .toList();
     }
 
-    private @Nullable JsonSchema compiled() {
+    private @Nullable Schema compiled() {
         return json.isObject() ? document.schemas().get(json) : null;
     }
 
