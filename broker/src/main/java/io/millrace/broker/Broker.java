@@ -131,7 +131,7 @@ public final class Broker implements AutoCloseable {
             ActorSystem<?> system = ActorSystem.create(
                     BrokerGuardian.create(resources), settings.cluster().name(), resources.actorSystemSetup());
             long systemNanos = System.nanoTime();
-            var unused = resources.readiness.whenReady().thenRun(() -> logReady(settings, startedNanos, systemNanos));
+            var _ = resources.readiness.whenReady().thenRun(() -> logReady(settings, startedNanos, systemNanos));
             return new Broker(system, resources);
         } catch (RuntimeException e) {
             resources.close();

@@ -146,7 +146,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         subscribeToEvents();
         var unusedCheck =
                 node.replicas.registry().whenFilesChecked().thenRun(() -> readiness.markMet(Readiness.Condition.FILES));
-        var unused = readiness.whenReady().thenRun(() -> resources.progress.onReady(system.executionContext()));
+        var _ = readiness.whenReady().thenRun(() -> resources.progress.onReady(system.executionContext()));
         ApiWiring api = new ApiWiring(context, resources, node, coordinators);
         this.health = api.health;
         resources.apis.complete(api.apis);
@@ -348,7 +348,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                     () -> health.last().hasUnusableReplica(),
                     event -> self.tell(event == MembershipManager.Event.UP ? Event.JOINED : Event.REJOIN));
             if (metadata.controllerEpoch() > 0) {
-                var unused = node.producerIds.reserveBlock();
+                var _ = node.producerIds.reserveBlock();
             }
             // Without the initial users, the broker would reject their passwords as wrong.
             if (metadata.clusterId().isPresent() && !initialUsers.isPending(metadata)) {

@@ -95,7 +95,7 @@ record BrokerListeners(
         CoordinatedShutdown shutdown = CoordinatedShutdown.get(system);
         shutdown.addTask(CoordinatedShutdown.PhaseServiceUnbind(), "close-client-port", () -> {
             apis.quotas().stop();
-            var unused = clients.drain();
+            var _ = clients.drain();
             return CompletableFuture.completedFuture(Done.getInstance());
         });
         shutdown.addTask(
@@ -107,7 +107,7 @@ record BrokerListeners(
 
     /** Makes the broker exit if one of the ports loses an I/O thread. */
     void watchThreads(ActorSystem<?> system) {
-        var unused = peers.whenAnyThreadEnds()
+        var _ = peers.whenAnyThreadEnds()
                 .thenRun(() -> new ComponentFailure("a thread of the replication port", null).escalate(system));
         var unusedToo = clients.whenAnyThreadEnds()
                 .thenRun(() -> new ComponentFailure("a thread of the client port", null).escalate(system));

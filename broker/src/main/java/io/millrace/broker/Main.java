@@ -97,7 +97,7 @@ public final class Main implements Callable<Integer> {
     static int run(String[] arguments, PrintStream errors) {
         CommandLine commandLine = new CommandLine(new Main());
         // Print one line, as for other errors. The full help text would bury the message.
-        commandLine.setParameterExceptionHandler((thrown, unused) -> {
+        commandLine.setParameterExceptionHandler((thrown, _) -> {
             String problem = thrown instanceof CommandLine.UnmatchedArgumentException unmatched
                             && !unmatched.isUnknownOption()
                             && !unmatched.getUnmatched().isEmpty()

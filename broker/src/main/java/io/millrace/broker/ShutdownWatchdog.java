@@ -76,7 +76,7 @@ final class ShutdownWatchdog {
 
     private void haltOnTimeout(Broker broker) {
         try {
-            var unused = broker.whenTerminated().toCompletableFuture().get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+            var _ = broker.whenTerminated().toCompletableFuture().get(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (Exception e) {
             String message = "millrace: the graceful shutdown took longer than " + timeout.toMillis()
                     + " ms (millrace.shutdown-timeout); halting now. No acknowledged records are lost";

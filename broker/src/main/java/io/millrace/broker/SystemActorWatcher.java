@@ -47,7 +47,7 @@ final class SystemActorWatcher {
             akka.actor.ActorSystem system = context.getSystem().classicSystem();
             ActorRef<ActorIdentity> self = context.getSelf();
             lookUp(system, /* mustExist= */ false, self);
-            var unused = ready.thenRun(() -> lookUp(system, /* mustExist= */ true, self));
+            var _ = ready.thenRun(() -> lookUp(system, /* mustExist= */ true, self));
             return Behaviors.receive(ActorIdentity.class)
                     .onAnyMessage(identity -> onIdentity(context, identity))
                     .onSignal(Terminated.class, signal -> ComponentFailure.onTerminated(context, signal))

@@ -68,7 +68,7 @@ class BrokerFairShareTest {
 
     @Test
     void waitingFetchesOfOnePrincipalLeaveSomeForOthers() throws Exception {
-        var unused = AdminServiceGrpc.newBlockingStub(broker.channel())
+        var _ = AdminServiceGrpc.newBlockingStub(broker.channel())
                 .createTopic(CreateTopicRequest.newBuilder()
                         .setName("t")
                         .setPartitions(1)

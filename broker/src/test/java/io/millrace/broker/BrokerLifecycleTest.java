@@ -143,7 +143,7 @@ class BrokerLifecycleTest {
             assertThat(broker.http("/api/v1/configuration").statusCode()).isEqualTo(200);
             assertThat(broker.http("/api/v1/disk").statusCode()).isEqualTo(200);
             try {
-                var unused = ClusterServiceGrpc.newBlockingStub(broker.channel())
+                var _ = ClusterServiceGrpc.newBlockingStub(broker.channel())
                         .withWaitForReady()
                         .getMetadata(GetMetadataRequest.getDefaultInstance());
                 throw new AssertionError("the broker responded without metadata");
@@ -248,7 +248,7 @@ class BrokerLifecycleTest {
     @Test
     void fatalErrorTerminatesBrokerAsFailed() throws Exception {
         try (TestBroker broker = TestBroker.start(directory, Map.of())) {
-            var unused = broker.broker()
+            var _ = broker.broker()
                     .system()
                     .systemActorOf(
                             Behaviors.setup(context -> {
@@ -375,7 +375,7 @@ class BrokerLifecycleTest {
     }
 
     private static void create(TestBroker broker, String topic) {
-        var unused = AdminServiceGrpc.newBlockingStub(broker.channel())
+        var _ = AdminServiceGrpc.newBlockingStub(broker.channel())
                 .createTopic(CreateTopicRequest.newBuilder()
                         .setName(topic)
                         .setPartitions(1)

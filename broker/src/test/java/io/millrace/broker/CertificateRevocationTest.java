@@ -51,7 +51,7 @@ class CertificateRevocationTest {
     }
 
     private static void revoke(CertificateId certificate) {
-        var unused = SecurityServiceGrpc.newBlockingStub(broker.channel())
+        var _ = SecurityServiceGrpc.newBlockingStub(broker.channel())
                 .revokeCertificate(RevokeCertificateRequest.newBuilder()
                         .setCertificate(CertificateConversions.toProto(certificate))
                         .build());

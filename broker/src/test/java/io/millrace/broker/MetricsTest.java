@@ -182,7 +182,7 @@ class MetricsTest extends SingleBrokerTestBase {
         String topic = newTopic(1);
         messages.produce(records(topic, 0, value("x")));
         failure(() -> messages.fetch(fetch("no-such-topic", 0, 0).build()));
-        var unused = GroupServiceGrpc.newBlockingStub(broker.channel())
+        var _ = GroupServiceGrpc.newBlockingStub(broker.channel())
                 .commitOffsets(CommitOffsetsRequest.newBuilder()
                         .setGroup("lagging")
                         .addOffsets(PartitionCommit.newBuilder().setTopic(topic).setPartition(0))

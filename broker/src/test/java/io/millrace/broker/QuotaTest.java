@@ -45,7 +45,7 @@ class QuotaTest extends SingleBrokerTestBase {
             Record.newBuilder().setValue(ByteString.copyFrom(new byte[100_000])).build();
 
     private static void alter(AlterQuotaRequest.Builder change) {
-        var unused = SecurityServiceGrpc.newBlockingStub(broker.channel())
+        var _ = SecurityServiceGrpc.newBlockingStub(broker.channel())
                 .alterQuota(change.setPrincipal("User:ANONYMOUS").build());
     }
 
@@ -68,7 +68,7 @@ class QuotaTest extends SingleBrokerTestBase {
     /** Returns a topic with one record, whose fetch has used up the quota for hours. */
     private static String topicAfterFetchDebt() {
         String topic = newTopic(1);
-        var unused = messages.produce(records(topic, 0, LARGE));
+        var _ = messages.produce(records(topic, 0, LARGE));
         alter(AlterQuotaRequest.newBuilder().setFetchBytesPerSecond(10));
         assertThat(messages.fetch(fetch(topic, 0, 0).build()).getRecordsCount()).isOne();
         return topic;

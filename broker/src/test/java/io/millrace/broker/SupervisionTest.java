@@ -166,7 +166,7 @@ class SupervisionTest {
     }
 
     private static void createTopic(TestBroker broker, String name) {
-        var unused = AdminServiceGrpc.newBlockingStub(broker.channel())
+        var _ = AdminServiceGrpc.newBlockingStub(broker.channel())
                 .createTopic(CreateTopicRequest.newBuilder()
                         .setName(name)
                         .setPartitions(1)
@@ -175,7 +175,7 @@ class SupervisionTest {
     }
 
     private static void commitOffset(TestBroker broker) {
-        var unused = GroupServiceGrpc.newBlockingStub(broker.channel())
+        var _ = GroupServiceGrpc.newBlockingStub(broker.channel())
                 .commitOffsets(CommitOffsetsRequest.newBuilder()
                         .setGroup("group")
                         .addOffsets(PartitionCommit.newBuilder().setTopic(TOPIC))

@@ -189,8 +189,7 @@ class ConsumerTest {
         cluster.createTopic("orders", 1);
         try (Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withCompression(compression))) {
             for (String value : numbered(50)) {
-                var unused =
-                        producer.send(ProducerRecord.of("orders", Bytes.utf8("key"), Bytes.utf8(value.repeat(20))));
+                var _ = producer.send(ProducerRecord.of("orders", Bytes.utf8("key"), Bytes.utf8(value.repeat(20))));
             }
         }
         assertThat(values(consumer(FIRST), 50)).startsWith("v0".repeat(20)).endsWith("v49".repeat(20));
@@ -500,7 +499,7 @@ class ConsumerTest {
         cluster.createTopic("orders", 2);
         try (Producer producer = fixture.client.newProducer()) {
             for (int i = 0; i < 2_000; i++) {
-                var unused = producer.send(ProducerRecord.of("orders", Bytes.utf8("key" + i % 13), Bytes.utf8("v" + i))
+                var _ = producer.send(ProducerRecord.of("orders", Bytes.utf8("key" + i % 13), Bytes.utf8("v" + i))
                         .withPartition(i % 2));
             }
         }

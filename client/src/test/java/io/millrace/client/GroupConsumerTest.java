@@ -88,7 +88,7 @@ class GroupConsumerTest {
     private void produce(String topic, int partitions, int records) {
         try (Producer producer = fixture.client.newProducer()) {
             IntStream.range(0, records).forEach(i -> {
-                var unused = producer.send(
+                var _ = producer.send(
                         ProducerRecord.of(topic, null, Bytes.utf8("v" + i)).withPartition(i % partitions));
             });
         }

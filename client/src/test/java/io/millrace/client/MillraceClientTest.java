@@ -352,7 +352,7 @@ class MillraceClientTest {
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofMillis(1)));
         fixture.timers.hold();
         for (int i = 0; i < count; i++) {
-            var unused = producer.send(ProducerRecord.of(topic, Bytes.utf8("v" + i)));
+            var _ = producer.send(ProducerRecord.of(topic, Bytes.utf8("v" + i)));
         }
         fixture.timers.release();
         producer.flush();

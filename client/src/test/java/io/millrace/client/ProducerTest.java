@@ -499,7 +499,7 @@ class ProducerTest {
         });
         ProducerRecord large = value("orders", "x".repeat(900)).withPartition(0);
         CompletableFuture<RecordMetadata> bad = producer.send(large);
-        var unused = producer.send(large); // closes the first batch, so that it does not linger
+        var _ = producer.send(large); // closes the first batch, so that it does not linger
 
         assertThat(failureOf(bad).errorCode()).isEqualTo(ErrorCode.CORRUPT_BATCH);
         assertThat(lingering)
@@ -702,7 +702,7 @@ class ProducerTest {
         Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBlockMax(FOREVER).withDeliveryTimeout(FOREVER));
         CompletableFuture<RecordMetadata> last = CompletableFuture.supplyAsync(() -> {
-            var unused = producer.send(lateTopicRecord("a", explicitPartition));
+            var _ = producer.send(lateTopicRecord("a", explicitPartition));
             return producer.sendSync(lateTopicRecord("b", explicitPartition));
         });
         assertPendingAfterFiveSeconds(last);

@@ -31,7 +31,7 @@ class ReceiverLifetimeTest {
     void queueHandlerKeepsTheJvmAlive() {
         QueueConsumer queue = client.queue("g", "t");
         assertThat(nonDaemonThreads()).isEmpty();
-        var unused = queue.processAsync(message -> {});
+        var _ = queue.processAsync(message -> {});
 
         assertAliveUntil(queue::close);
     }
@@ -40,7 +40,7 @@ class ReceiverLifetimeTest {
     void subscriptionKeepsTheJvmAliveUntilTheBusIsClosed() {
         EventBus bus = EventBus.builder(client, "g").build();
         assertThat(nonDaemonThreads()).isEmpty();
-        var unused = bus.subscribe("t", String.class, event -> {});
+        var _ = bus.subscribe("t", String.class, event -> {});
 
         assertAliveUntil(bus::close);
         bus.awaitTermination();
@@ -49,7 +49,7 @@ class ReceiverLifetimeTest {
     @Test
     void subscriptionKeepsTheJvmAliveUntilTheClientIsClosed() {
         EventBus bus = EventBus.builder(client, "g").build();
-        var unused = bus.subscribe("t", String.class, event -> {});
+        var _ = bus.subscribe("t", String.class, event -> {});
 
         assertAliveUntil(client::close);
         bus.awaitTermination();

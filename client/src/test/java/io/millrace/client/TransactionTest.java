@@ -69,7 +69,7 @@ class TransactionTest {
     }
 
     private static void send(Producer to, String value) {
-        var unused = to.send(record(value));
+        var _ = to.send(record(value));
     }
 
     private void beginAndSend() {
@@ -153,7 +153,7 @@ class TransactionTest {
     @Test
     void commitIsRefusedAfterARejectedRecordOrRejectedOffsets() {
         producer.beginTransaction();
-        var unused = producer.send(ProducerRecord.of("invalid name", null));
+        var _ = producer.send(ProducerRecord.of("invalid name", null));
         assertFails(() -> send(producer, "later"), ErrorCode.TRANSACTION_ABORTABLE);
         assertFails(producer::commitTransaction, ErrorCode.TRANSACTION_ABORTABLE);
         producer.abortTransaction();
@@ -268,14 +268,17 @@ class TransactionTest {
         TransactionalProcessor processor = fixture.client.transactionalProcessor("p", MANUAL, List.of("input"));
         processor.run((records, transaction) -> {
             records.forEach(record -> seen.add(record.offset()));
-            if (seen.size() == 1) {
-                coordinator.timeOutNextEnd(ErrorReason.OUTCOME_UNKNOWN);
-                coordinator.failNextEnds(ErrorReason.TRANSACTION_ABORTED);
-            } else if (seen.size() == 2) {
-                writeInput("b");
-                coordinator.timeOutNextEnd(ErrorReason.OUTCOME_UNKNOWN);
-            } else if (seen.size() == 3) {
-                processor.stop();
+            switch (seen.size()) {
+                case 1 -> {
+                    coordinator.timeOutNextEnd(ErrorReason.OUTCOME_UNKNOWN);
+                    coordinator.failNextEnds(ErrorReason.TRANSACTION_ABORTED);
+                }
+                case 2 -> {
+                    writeInput("b");
+                    coordinator.timeOutNextEnd(ErrorReason.OUTCOME_UNKNOWN);
+                }
+                case 3 -> processor.stop();
+                default -> {}
             }
         });
         assertThat(seen).containsExactly(0L, 0L, 1L);

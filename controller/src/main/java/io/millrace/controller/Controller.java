@@ -407,22 +407,24 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
     private void onRequestOutcome(RequestQueue.InFlight proposed, ProposalOutcome outcome) {
         RequestQueue.Entry entry = proposed.entry();
         Objects.requireNonNull(round).close();
-        if (outcome instanceof ProposalOutcome.Applied applied) {
-            decidedIndex = Math.max(decidedIndex, applied.index());
-            backoff.reset();
-            autoChanges.requestCheck();
-            requests.complete(entry, replyFor(applied, proposed.plan()));
-            deposeIfFenced(applied);
-        } else if (outcome instanceof ProposalOutcome.OutcomeUnknown) {
-            requests.complete(entry, new ControllerReply.OutcomeUnknown());
-            mustReclaim = true;
-        } else if (outcome instanceof ProposalOutcome.ReplicaFailed failed) {
-            requests.complete(
-                    entry,
-                    new ControllerReply.Unavailable("the controller's metadata replica failed: " + failed.problem()));
-        } else {
-            // No leader, or a full queue. The command was not appended, so decide again until the request expires.
-            requests.retryAfter(entry, backoff);
+        switch (outcome) {
+            case ProposalOutcome.Applied applied -> {
+                decidedIndex = Math.max(decidedIndex, applied.index());
+                backoff.reset();
+                autoChanges.requestCheck();
+                requests.complete(entry, replyFor(applied, proposed.plan()));
+                deposeIfFenced(applied);
+            }
+            case ProposalOutcome.OutcomeUnknown _ -> {
+                requests.complete(entry, new ControllerReply.OutcomeUnknown());
+                mustReclaim = true;
+            }
+            case ProposalOutcome.ReplicaFailed failed ->
+                requests.complete(
+                        entry,
+                        new ControllerReply.Unavailable(
+                                "the controller's metadata replica failed: " + failed.problem()));
+            default -> requests.retryAfter(entry, backoff);
         }
     }
 

@@ -76,13 +76,21 @@ final class ProposalRound {
     }
 
     private static Optional<String> topicOf(ControllerCommand.Request request) {
-        if (request instanceof ControllerCommand.OnBehalfOf client) {
-            return topicOf(client.request());
-        } else if (request instanceof ControllerCommand.CreateTopic create) {
-            return Optional.of(create.name());
-        } else if (request instanceof ControllerCommand.AlterTopic alter) {
-            return Optional.of(alter.name());
+        switch (request) {
+            case ControllerCommand.OnBehalfOf client -> {
+                return topicOf(client.request());
+            }
+            case ControllerCommand.CreateTopic create -> {
+                return Optional.of(create.name());
+            }
+            case ControllerCommand.AlterTopic alter -> {
+                return Optional.of(alter.name());
+            }
+            default -> {
+                return request instanceof ControllerCommand.DeleteTopic delete
+                        ? Optional.of(delete.name())
+                        : Optional.empty();
+            }
         }
-        return request instanceof ControllerCommand.DeleteTopic delete ? Optional.of(delete.name()) : Optional.empty();
     }
 }

@@ -184,45 +184,65 @@ public final class Release3Serializer extends NamedCborSerializer {
     }
 
     private static OldFailure toOld(ApiError error) {
-        if (error instanceof TopicError.TopicAlreadyExists e) {
-            return new OldFailure("topic-exists", Map.of("name", e.topic()));
-        } else if (error instanceof TopicError.UnknownTopic e) {
-            return new OldFailure("unknown-topic", Map.of("name", e.topic()));
-        } else if (error instanceof TopicError.UnknownPartition) {
-            return new OldFailure("unknown-partition", error);
-        } else if (error instanceof TopicError.InvalidTopicName e) {
-            return new OldFailure("invalid-topic-name", Map.of("name", e.topic(), "problem", e.problem()));
-        } else if (error instanceof TopicError.InvalidPartitions) {
-            return new OldFailure("invalid-partitions", error);
-        } else if (error instanceof TopicError.InvalidReplicationFactor || error instanceof TopicError.TooFewBrokers) {
-            return new OldFailure("invalid-replication-factor", error);
-        } else if (error instanceof RequestError.InvalidRequest e && e.field().equals("settings")) {
-            return problem("invalid-topic-settings", e.problem());
-        } else if (error instanceof RequestError.InvalidRequest e && e.field().equals("assignment")) {
-            return problem("invalid-assignment", e.problem());
-        } else if (error instanceof ClusterError.UnknownBroker e) {
-            return new OldFailure("unknown-broker", Map.of("brokerId", e.broker()));
-        } else if (error instanceof ClusterError.ReassignmentRefused) {
-            return new OldFailure("rejected", error);
-        } else if (error instanceof ClusterError.VoterChangeRefused) {
-            return new OldFailure("voter-change-rejected", error);
-        } else if (error instanceof SecurityError.NotAuthorized e) {
-            var resource = Map.of("type", e.resourceType(), "name", e.resource());
-            var grant = Map.of("operations", List.of(e.operation()), "resource", resource);
-            return new OldFailure("not-authorized", Map.of("grant", grant));
-        } else if (error instanceof ClusterError.LeaderNotTransferred e) {
-            return transfer(e.topic(), e.partition(), e.broker(), e.cause());
-        } else if (error instanceof PartitionError.NoLeader e) {
-            return transfer(e.topic(), e.partition(), 0, TransferFailure.NO_LEADER);
-        } else if (error instanceof RequestError.OutcomeUnknown e
-                && e.partition().isPresent()) {
-            return transfer(e.topic(), e.partition().getAsInt(), 0, TransferFailure.NO_RESPONSE);
+        switch (error) {
+            case TopicError.TopicAlreadyExists e -> {
+                return new OldFailure("topic-exists", Map.of("name", e.topic()));
+            }
+            case TopicError.UnknownTopic e -> {
+                return new OldFailure("unknown-topic", Map.of("name", e.topic()));
+            }
+            case TopicError.UnknownPartition _ -> {
+                return new OldFailure("unknown-partition", error);
+            }
+            case TopicError.InvalidTopicName e -> {
+                return new OldFailure("invalid-topic-name", Map.of("name", e.topic(), "problem", e.problem()));
+            }
+            case TopicError.InvalidPartitions _ -> {
+                return new OldFailure("invalid-partitions", error);
+            }
+            case TopicError.InvalidReplicationFactor _, TopicError.TooFewBrokers _ -> {
+                return new OldFailure("invalid-replication-factor", error);
+            }
+            case RequestError.InvalidRequest e
+            when e.field().equals("settings") -> {
+                return problem("invalid-topic-settings", e.problem());
+            }
+            case RequestError.InvalidRequest e
+            when e.field().equals("assignment") -> {
+                return problem("invalid-assignment", e.problem());
+            }
+            case ClusterError.UnknownBroker e -> {
+                return new OldFailure("unknown-broker", Map.of("brokerId", e.broker()));
+            }
+            case ClusterError.ReassignmentRefused _ -> {
+                return new OldFailure("rejected", error);
+            }
+            case ClusterError.VoterChangeRefused _ -> {
+                return new OldFailure("voter-change-rejected", error);
+            }
+            case SecurityError.NotAuthorized e -> {
+                var resource = Map.of("type", e.resourceType(), "name", e.resource());
+                var grant = Map.of("operations", List.of(e.operation()), "resource", resource);
+                return new OldFailure("not-authorized", Map.of("grant", grant));
+            }
+            case ClusterError.LeaderNotTransferred e -> {
+                return transfer(e.topic(), e.partition(), e.broker(), e.cause());
+            }
+            case PartitionError.NoLeader e -> {
+                return transfer(e.topic(), e.partition(), 0, TransferFailure.NO_LEADER);
+            }
+            case RequestError.OutcomeUnknown e
+            when e.partition().isPresent() -> {
+                return transfer(e.topic(), e.partition().getAsInt(), 0, TransferFailure.NO_RESPONSE);
+            }
+            default -> {
+                return SECURITY_REASONS.entrySet().stream()
+                        .filter(reason -> reason.getValue().equals(withUser(error, "")))
+                        .map(reason -> new OldFailure(SECURITY, Map.of("reason", reason.getKey())))
+                        .findAny()
+                        .orElseGet(() -> problem("invalid-request", problemOf(error)));
+            }
         }
-        return SECURITY_REASONS.entrySet().stream()
-                .filter(reason -> reason.getValue().equals(withUser(error, "")))
-                .map(reason -> new OldFailure(SECURITY, Map.of("reason", reason.getKey())))
-                .findAny()
-                .orElseGet(() -> problem("invalid-request", problemOf(error)));
     }
 
     private static OldFailure transfer(String topic, int partition, int broker, TransferFailure reason) {

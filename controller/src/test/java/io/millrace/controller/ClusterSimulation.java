@@ -53,7 +53,7 @@ public final class ClusterSimulation {
     private final SimulatedGroup metadataGroup;
     /** The Raft groups of the partitions. */
     private final NavigableMap<GroupName, SimulatedGroup> groups =
-            new TreeMap<>(Comparator.comparing(GroupName::topicId).thenComparing(GroupName::partition));
+            new TreeMap<>(Comparator.comparingLong(GroupName::topicId).thenComparingInt(GroupName::partition));
 
     private final int quorumSize;
     private long controllers;

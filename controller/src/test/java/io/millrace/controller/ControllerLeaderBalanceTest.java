@@ -209,7 +209,7 @@ class ControllerLeaderBalanceTest {
         advance(CYCLE);
 
         List<TransferRequest> both = Stream.of(next(), next()) // sent by two actors, so in any order
-                .sorted(Comparator.comparing(request -> request.replica().partition()))
+                .sorted(Comparator.comparingInt(request -> request.replica().partition()))
                 .toList();
         TransferRequest first = both.get(0);
         TransferRequest second = both.get(1);
@@ -360,7 +360,7 @@ class ControllerLeaderBalanceTest {
     @Test
     void transferTimesOutIfTheLeaderDoesNotRespond() {
         controller.tell(new ControllerCommand.TransferLeader("orders", 0, 2, replies.getRef()));
-        var unused = next();
+        var _ = next();
         TIME.timePasses(Duration.ofSeconds(10));
         replies.expectMessage(new ControllerReply.Failed(
                 new RequestError.OutcomeUnknown("orders", OptionalInt.of(0), "the leader did not respond in time")));

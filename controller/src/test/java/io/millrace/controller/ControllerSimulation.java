@@ -73,7 +73,7 @@ final class ControllerSimulation {
 
     private final Set<Integer> down = new TreeSet<>();
     private final Map<GroupId, ReassigningGroup> groups =
-            new TreeMap<>(Comparator.comparing(GroupId::topicId).thenComparing(GroupId::partition));
+            new TreeMap<>(Comparator.comparingLong(GroupId::topicId).thenComparingInt(GroupId::partition));
     private final List<Proposal> proposals = new ArrayList<>();
     private final Map<Integer, Integer> seenBy = new HashMap<>();
     private final ControllerDecisions decisions =

@@ -400,7 +400,7 @@ final class ScaleSimulation {
     }
 
     private void after(long millis, Runnable event) {
-        events.computeIfAbsent(nowMillis + millis, unused -> new ArrayList<>()).add(event);
+        events.computeIfAbsent(nowMillis + millis, _ -> new ArrayList<>()).add(event);
     }
 
     private Broker broker(int id) {

@@ -289,7 +289,7 @@ final class SimulatedBroker implements SimulatedBrokers.BrokerProcess {
         cluster.groups().forEach((name, replica) -> {
             if (replica.isServedBy(id)) {
                 long bytes = (name.topicId() + name.partition()) % 5 << 20;
-                led.computeIfAbsent(name.topicId(), unused -> new ArrayList<>())
+                led.computeIfAbsent(name.topicId(), _ -> new ArrayList<>())
                         .add(new PartitionLoad(name.partition(), 100 * bytes, 0, bytes, bytes, bytes >> 10));
             }
         });

@@ -191,7 +191,7 @@ public final class EmbeddedCluster implements AutoCloseable {
      * @throws IllegalStateException if the cluster is not secure
      */
     public Credentials.Password adminCredentials() {
-        var unused = securityFiles();
+        var _ = securityFiles();
         return new Credentials.Password(ADMIN, adminPassword);
     }
 
@@ -280,7 +280,7 @@ public final class EmbeddedCluster implements AutoCloseable {
      * @throws IllegalArgumentException if there is no such broker
      */
     public void stopBroker(int brokerId) {
-        var unused = launcherOf(brokerId);
+        var _ = launcherOf(brokerId);
         EmbeddedBroker broker = running.remove(brokerId);
         if (broker != null) {
             broker.close();
@@ -366,7 +366,7 @@ public final class EmbeddedCluster implements AutoCloseable {
             CompletableFuture<Void> ready = broker.whenReady();
             CompletableFuture<String> ended = broker.whenTerminated();
             try {
-                var unused = CompletableFuture.anyOf(ready, ended)
+                var _ = CompletableFuture.anyOf(ready, ended)
                         .get(deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();

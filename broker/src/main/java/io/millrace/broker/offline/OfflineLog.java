@@ -141,7 +141,7 @@ final class OfflineLog implements Closeable {
                 for (CompactedLog.Frame frame = cursor.next(); frame != null; frame = cursor.next()) {
                     batches.visit(frame.batch());
                 }
-                var unused = compacted.verify(compacted.summary().framesBytes(), READ_BYTES); // checks the index
+                var _ = compacted.verify(compacted.summary().framesBytes(), READ_BYTES); // checks the index
             }
         }
         long compactedEnd = compactedEndOffset();

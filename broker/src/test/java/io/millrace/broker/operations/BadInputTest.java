@@ -298,7 +298,7 @@ class BadInputTest extends SingleBrokerTestBase {
                 .isTrue();
         long before = System.currentTimeMillis();
 
-        var unused = messages.produce(batches(topic, withoutTimestamp.build(Compression.LZ4)));
+        var _ = messages.produce(batches(topic, withoutTimestamp.build(Compression.LZ4)));
 
         assertThat(messages.fetch(fetch(topic, 0, 0).build()).getRecords(0).getTimestampMillis())
                 .isBetween(before, System.currentTimeMillis());

@@ -100,7 +100,7 @@ class ClientDisconnectTest extends SingleBrokerTestBase {
     @Test
     void retryAfterTimeoutWritesBatchOnce(@TempDir Path other) throws Exception {
         try (TestBroker slow = TestBroker.start(other, Map.of("millrace.partition.linger", "1 s"))) {
-            var unused = AdminServiceGrpc.newBlockingStub(slow.channel())
+            var _ = AdminServiceGrpc.newBlockingStub(slow.channel())
                     .createTopic(CreateTopicRequest.newBuilder()
                             .setName("late")
                             .setPartitions(1)

@@ -32,7 +32,7 @@ class ClientIdHeaderTest extends SingleBrokerTestBase {
     @Test
     void clientIdSelectsNoQuota() {
         String topic = newTopicWith(Map.of());
-        var unused = SecurityServiceGrpc.newBlockingStub(broker.channel())
+        var _ = SecurityServiceGrpc.newBlockingStub(broker.channel())
                 .alterQuota(AlterQuotaRequest.newBuilder()
                         .setClient(QuotaClient.newBuilder().setClientId("importer"))
                         .setProduceBytesPerSecond(1)

@@ -61,7 +61,7 @@ class CompactedTopicTest {
     static void startAndCompact(@TempDir Path directory) throws Exception {
         broker = TestBroker.start(directory, Map.of("millrace.cleanup-interval", "1s"));
         messages = MessageServiceGrpc.newBlockingStub(broker.channel());
-        var unused = AdminServiceGrpc.newBlockingStub(broker.channel())
+        var _ = AdminServiceGrpc.newBlockingStub(broker.channel())
                 .createTopic(CreateTopicRequest.newBuilder()
                         .setName(TOPIC)
                         .setPartitions(1)

@@ -139,7 +139,7 @@ class ConsumeStreamTest extends SingleBrokerTestBase {
                 .setTimestampMillis(System.currentTimeMillis())
                 .addHeaders(Header.newBuilder().setKey("name").setValue(utf8("header")))
                 .build();
-        var unused = messages.produce(records(topic, 0, first, value("b"), value("c")));
+        var _ = messages.produce(records(topic, 0, first, value("b"), value("c")));
 
         Client client = new Client().subscribe(to(topic).setMaxUncommittedRecords(2));
         FetchedPartition batch = client.batch();
@@ -211,8 +211,7 @@ class ConsumeStreamTest extends SingleBrokerTestBase {
         long oldId = client.batch().getTopicId();
         assertThat(client.commit(topic, 0, 2).result().getCommittedOffset()).isEqualTo(2);
 
-        var unused =
-                admin.deleteTopic(DeleteTopicRequest.newBuilder().setName(topic).build());
+        var _ = admin.deleteTopic(DeleteTopicRequest.newBuilder().setName(topic).build());
         create(topic, 1, 1);
         write(topic, 0, "x", "y", "z");
         FetchedPartition batch = client.batch();

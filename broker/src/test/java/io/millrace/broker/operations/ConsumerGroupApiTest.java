@@ -378,7 +378,7 @@ class ConsumerGroupApiTest extends SingleBrokerTestBase {
     void httpShowsTheClientAndTheHostOfAMember() throws Exception {
         Metadata headers = new Metadata();
         headers.put(Metadata.Key.of(ClientIdHeader.NAME, Metadata.ASCII_STRING_MARSHALLER), "billing-3");
-        var unused = groups.withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers))
+        var _ = groups.withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers))
                 .heartbeat(joining("a", newTopic(1)).build());
 
         JsonNode member = new ObjectMapper()

@@ -64,7 +64,7 @@ class RetentionInBrokerTest {
             // Each record fills one segment. The remaining segments add up to at least the retention size.
             awaitEarliest(messages, "short", RECORDS - 2);
             awaitEarliest(messages, "usual", RECORDS - 5);
-            var unused = admin.alterBrokerConfig(AlterBrokerConfigRequest.newBuilder()
+            var _ = admin.alterBrokerConfig(AlterBrokerConfigRequest.newBuilder()
                     .putSettings("max-storage-size", "100000")
                     .build());
             awaitEarliest(messages, "usual", RECORDS - 2);
@@ -121,7 +121,7 @@ class RetentionInBrokerTest {
             assertThat(offsets(messages, "audited").getEarliest()).isZero();
             assertThat(broker.http("/metrics").body()).containsPattern("retention_blocked_partitions\\S* 1");
 
-            var unused = admin.alterTopic(AlterTopicRequest.newBuilder()
+            var _ = admin.alterTopic(AlterTopicRequest.newBuilder()
                     .setName("audited")
                     .putSettings("retention.share.groups", "workers")
                     .build());

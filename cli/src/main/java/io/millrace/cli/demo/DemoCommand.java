@@ -66,7 +66,7 @@ public final class DemoCommand extends ClientCommand {
     private void runServices(Shop shop, ExecutorService threads) {
         var services = new ExecutorCompletionService<String>(threads);
         shop.services().forEach((name, service) -> {
-            var unused = services.submit(() -> supervise(shop, name, service), name);
+            var _ = services.submit(() -> supervise(shop, name, service), name);
         });
         try {
             Future<String> ended = services.poll(duration.toMillis(), TimeUnit.MILLISECONDS);

@@ -227,9 +227,9 @@ final class Shop {
             if (isOpen()) {
                 processor.run((orders, transaction) -> {
                     for (ConsumerRecord order : orders) {
-                        var unused = transaction.send(event(INVOICES, "invoice-issued", order)); // the commit waits
+                        var _ = transaction.send(event(INVOICES, "invoice-issued", order)); // the commit waits
                     }
-                    boolean unused = isOpenAfter(BILLING_INTERVAL);
+                    var _ = isOpenAfter(BILLING_INTERVAL);
                 });
             }
         }
@@ -264,7 +264,7 @@ final class Shop {
     /** Writes Avro records. Stays idle until the cluster's feature level allows schemas. */
     private void pay() {
         if (featureLevel() < 2) {
-            boolean unused = isOpenAfter(Duration.ofMinutes(1));
+            var _ = isOpenAfter(Duration.ofMinutes(1));
             return;
         }
         var schema = new SchemaSource(SchemaSource.Type.AVRO, PAYMENT_SCHEMA, List.of());
@@ -286,7 +286,7 @@ final class Shop {
     /** Sends the emails of four tenants, one of which is noisy. Stays idle until the feature level allows fairness. */
     private void mail() {
         if (featureLevel() < 3) {
-            boolean unused = isOpenAfter(Duration.ofMinutes(1));
+            var _ = isOpenAfter(Duration.ofMinutes(1));
             return;
         }
         client.queueAdmin()

@@ -125,7 +125,7 @@ final class GroupConsumeLoop {
         stopping = true;
         consumer.wakeup();
         try {
-            boolean unused = closed.await(SHUTDOWN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+            var _ = closed.await(SHUTDOWN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -207,7 +207,7 @@ public final class ProduceCommand implements Callable<Integer> {
                         .withStopOnFailure(true)
                         .withDeliveryTimeout(connection.timeout())
                         .withBlockMax(connection.timeout()))) {
-            var unused = client.partitions(topic.name()); // fail on an unknown topic even if the input is empty
+            var _ = client.partitions(topic.name()); // fail on an unknown topic even if the input is empty
             loadSchema(client);
             ShutdownHooks.run(() -> onShutdown(producer), () -> {
                 try {
@@ -227,7 +227,7 @@ public final class ProduceCommand implements Callable<Integer> {
         Instant time = deliveryTime();
         try (MillraceClient client = connection.client(console);
                 InputStream in = open()) {
-            var unused = client.partitions(topic.name());
+            var _ = client.partitions(topic.name());
             loadSchema(client);
             ScheduledLines sender = new ScheduledLines(
                     batch -> time != null

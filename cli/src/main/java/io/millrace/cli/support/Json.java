@@ -48,25 +48,25 @@ public final class Json {
     }
 
     static void write(JsonGenerator out, @Nullable Object value) throws IOException {
-        if (value instanceof Message message) {
-            write(out, JsonForm.of(message));
-        } else if (value instanceof JsonObject object) {
-            write(out, object.fields());
-        } else if (value instanceof Map<?, ?> fields) {
-            out.writeStartObject();
-            for (Map.Entry<?, ?> field : fields.entrySet()) {
-                out.writeFieldName(field.getKey().toString());
-                write(out, field.getValue());
+        switch (value) {
+            case Message message -> write(out, JsonForm.of(message));
+            case JsonObject object -> write(out, object.fields());
+            case Map<?, ?> fields -> {
+                out.writeStartObject();
+                for (Map.Entry<?, ?> field : fields.entrySet()) {
+                    out.writeFieldName(field.getKey().toString());
+                    write(out, field.getValue());
+                }
+                out.writeEndObject();
             }
-            out.writeEndObject();
-        } else if (value instanceof List<?> items) {
-            out.writeStartArray();
-            for (Object item : items) {
-                write(out, item);
+            case List<?> items -> {
+                out.writeStartArray();
+                for (Object item : items) {
+                    write(out, item);
+                }
+                out.writeEndArray();
             }
-            out.writeEndArray();
-        } else {
-            out.writeObject(value instanceof Optional<?> ? null : value);
+            default -> out.writeObject(value instanceof Optional<?> ? null : value);
         }
     }
 

@@ -22,7 +22,7 @@ public final class ShutdownHooks {
 
     private static void removeHookOrAwaitExit(Thread hook) {
         try {
-            boolean unused = Runtime.getRuntime().removeShutdownHook(hook);
+            var _ = Runtime.getRuntime().removeShutdownHook(hook);
         } catch (IllegalStateException shuttingDown) {
             while (true) {
                 LockSupport.park();

@@ -28,7 +28,7 @@ class LeaderProgressTest {
     @Test
     void isNotStuckWhileTheLeaderCountGrows() {
         for (int second = 0; second <= 300; second += 29) {
-            var unused = progress.update(second, 6_000, after(1_000L * second));
+            var _ = progress.update(second, 6_000, after(1_000L * second));
             assertThat(progress.isStuck(after(1_000L * second + 28_999))).isFalse();
         }
     }

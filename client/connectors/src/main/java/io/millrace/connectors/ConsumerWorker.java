@@ -150,7 +150,7 @@ abstract class ConsumerWorker<T> extends SourceWorker<T> {
             @Override
             public void onPartitionsRevoked(Set<TopicPartition> partitions) {
                 // The consumer waits for this commit before it releases the partitions.
-                var unused = PartitionProgress.commit(partitions.stream()
+                var _ = PartitionProgress.commit(partitions.stream()
                         .map(owned::get)
                         .filter(Objects::nonNull)
                         .map(Owned::progress));

@@ -67,7 +67,7 @@ final class Handoff<T> {
 
     /** Returns a source of this buffer that can run only once. */
     Source<T, NotUsed> source() {
-        return source(NotUsed::getInstance, unused -> this, unused -> {});
+        return source(NotUsed::getInstance, _ -> this, _ -> {});
     }
 
     private synchronized GraphStageLogic attach(SourceShape<T> shape, Runnable onStart) {

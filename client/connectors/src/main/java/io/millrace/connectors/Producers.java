@@ -82,14 +82,20 @@ public final class Producers {
 
     /** Returns the consumed record in an element that comes from one of our sources. */
     private static Optional<ConsumerRecord> causeOf(Object element) {
-        if (element instanceof CommittableMessage<?, ?> message) {
-            return causeOf(message.record());
-        } else if (element instanceof LeasedMessage<?, ?> message) {
-            return causeOf(message.record());
-        } else if (element instanceof Result<?> result) {
-            return causeOf(result.passThrough());
+        switch (element) {
+            case CommittableMessage<?, ?> message -> {
+                return causeOf(message.record());
+            }
+            case LeasedMessage<?, ?> message -> {
+                return causeOf(message.record());
+            }
+            case Result<?> result -> {
+                return causeOf(result.passThrough());
+            }
+            default -> {
+                return element instanceof TypedRecord<?, ?> record ? Optional.of(record.raw()) : Optional.empty();
+            }
         }
-        return element instanceof TypedRecord<?, ?> record ? Optional.of(record.raw()) : Optional.empty();
     }
 
     private static <T> Sent<T> send(

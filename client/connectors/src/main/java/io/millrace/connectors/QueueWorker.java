@@ -61,13 +61,13 @@ final class QueueWorker<K, V> extends SourceWorker<LeasedMessage<K, V>> {
         } catch (RecordDeserializationException e) {
             // An Error does not prove that the record is malformed. After a failed settlement, it is delivered again.
             String reason = String.valueOf(e.getMessage());
-            var unused = e.getCause() instanceof Error ? message.release(reason) : message.reject(reason);
+            var _ = e.getCause() instanceof Error ? message.release(reason) : message.reject(reason);
         }
     }
 
     /** Returns true when the future succeeds, and throws if it fails. Cancels it if the source stops first. */
     private boolean await(CompletableFuture<?> future) {
-        var unused = future.whenComplete((result, failure) -> wake());
+        var _ = future.whenComplete((result, failure) -> wake());
         waitUntil(() -> future.isDone() || isStopping());
         if (future.cancel(false)) {
             return false;

@@ -81,7 +81,7 @@ abstract class SourceWorker<T> implements Control {
     final boolean isStopping() {
         if (!stopped && output.isClosed()) {
             stopped = true;
-            var unused = shutdownRequested.completeOnTimeout(Done.done(), CANCEL_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+            var _ = shutdownRequested.completeOnTimeout(Done.done(), CANCEL_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         }
         return stopped;
     }

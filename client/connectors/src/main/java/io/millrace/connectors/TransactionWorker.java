@@ -56,7 +56,7 @@ final class TransactionWorker extends SourceWorker<Transactional.Commit> impleme
                 .transactionalProcessor(
                         transactional.transactionalId(), input.consumer(), topics, transactional.settings())) {
             var stopping = new CompletableFuture<Boolean>();
-            var unused = stopping.thenRun(() -> ClientThreads.named("millrace-source-close")
+            var _ = stopping.thenRun(() -> ClientThreads.named("millrace-source-close")
                     .newThread(() -> close(loop))
                     .start());
             wakeWith(() -> {

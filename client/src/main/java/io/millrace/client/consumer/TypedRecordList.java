@@ -27,7 +27,7 @@ final class TypedRecordList<K, V> extends AbstractList<TypedRecord<K, V>> {
 
     @Override
     public TypedRecord<K, V> get(int index) {
-        var unused = polled.get(index);
+        var _ = polled.get(index);
         return typed.get(index);
     }
 
@@ -44,7 +44,7 @@ final class TypedRecordList<K, V> extends AbstractList<TypedRecord<K, V>> {
             @Override
             public TypedRecord<K, V> next() {
                 TypedRecord<K, V> record = typedIterator.next();
-                var unused = polledIterator.next();
+                var _ = polledIterator.next();
                 return record;
             }
         };
@@ -52,7 +52,7 @@ final class TypedRecordList<K, V> extends AbstractList<TypedRecord<K, V>> {
 
     @Override
     public Stream<TypedRecord<K, V>> parallelStream() {
-        var unused = polled.parallelStream();
+        var _ = polled.parallelStream();
         return typed.parallelStream();
     }
 

@@ -185,7 +185,7 @@ public final class EventBus implements AutoCloseable {
      */
     public CompletableFuture<RecordMetadata> publishAsync(Object event, Map<String, String> headers) {
         CompletableFuture<RecordMetadata> result = producer.send(encode(event, headers));
-        var unused = result.whenComplete((metadata, failure) -> countWrite(failure == null));
+        var _ = result.whenComplete((metadata, failure) -> countWrite(failure == null));
         return result;
     }
 
@@ -423,7 +423,7 @@ public final class EventBus implements AutoCloseable {
             closed.complete(true);
             open = List.copyOf(consumers.values());
             for (QueueConsumer consumer : open) {
-                var unused = consumer.closeAsync(timeout);
+                var _ = consumer.closeAsync(timeout);
             }
             subscriptions.forEach((topic, subscription) -> {
                 if (!consumers.containsKey(topic)) {

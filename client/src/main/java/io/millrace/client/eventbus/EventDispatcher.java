@@ -169,6 +169,6 @@ final class EventDispatcher implements MessageHandler {
         counters.malformed.increment();
         String reason = Objects.requireNonNullElse(cause.getMessage(), cause.toString());
         LOG.warn("Moving {} to the dead letters: {}", message, reason);
-        var unused = message.reject(reason); // If this fails, the message is delivered and rejected again.
+        var _ = message.reject(reason); // If this fails, the message is delivered and rejected again.
     }
 }

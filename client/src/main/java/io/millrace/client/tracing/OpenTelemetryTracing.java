@@ -87,9 +87,7 @@ public final class OpenTelemetryTracing implements Tracing {
         List<Header> headers = new ArrayList<>(record.headers());
         headers.removeIf(header -> W3C.fields().contains(header.key()));
         W3C.inject(
-                Context.root().with(span),
-                headers,
-                (unused, key, value) -> headers.add(new Header(key, Bytes.utf8(value))));
+                Context.root().with(span), headers, (_, key, value) -> headers.add(new Header(key, Bytes.utf8(value))));
         return new ProducerRecord(
                 record.topic(), record.partition(), record.key(), record.value(), record.timestampMillis(), headers);
     }

@@ -79,7 +79,7 @@ public final class TaskBatch {
 
     /** Starts the work that this thread's batch has collected. Its actors serve no other sender until then. */
     public static void flush() {
-        var unused = whileBlocked(() -> true);
+        var _ = whileBlocked(() -> true);
     }
 
     /** Adds a task to this thread's batch. Returns false if there is no batch for this executor. */

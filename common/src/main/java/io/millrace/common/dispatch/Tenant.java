@@ -38,7 +38,7 @@ public record Tenant(String name, @Nullable LongConsumer meter) implements Compa
 
     /** Runs a task on this thread, with this as the current tenant. */
     public void run(Runnable task) {
-        var unused = call(() -> {
+        var _ = call(() -> {
             task.run();
             return true;
         });

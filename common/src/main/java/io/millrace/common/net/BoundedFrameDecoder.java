@@ -358,7 +358,7 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
         if (!stopped) {
             stop();
             context().fireExceptionCaught(new FrameRejectedException(reason, message));
-            var unused = context().close();
+            var _ = context().close();
         }
     }
 

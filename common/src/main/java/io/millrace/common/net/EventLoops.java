@@ -86,7 +86,7 @@ public final class EventLoops {
     public static CompletionStage<Void> whenAnyEnds(EventLoopGroup group) {
         CompletableFuture<Void> ended = new CompletableFuture<>();
         for (EventExecutor loop : group) {
-            var unused = loop.terminationFuture().addListener(terminated -> ended.complete(null));
+            var _ = loop.terminationFuture().addListener(terminated -> ended.complete(null));
         }
         return ended;
     }

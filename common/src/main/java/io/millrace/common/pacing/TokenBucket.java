@@ -70,13 +70,13 @@ public final class TokenBucket {
 
     /** Discards the tokens, and returns this bucket. */
     public TokenBucket drained() {
-        var unused = bucket.tryConsumeAsMuchAsPossible();
+        var _ = bucket.tryConsumeAsMuchAsPossible();
         return this;
     }
 
     public void charge(long bytes) {
         if (bytes > 0) {
-            var unused = bucket.consumeIgnoringRateLimits(tokens(bytes));
+            var _ = bucket.consumeIgnoringRateLimits(tokens(bytes));
         }
     }
 

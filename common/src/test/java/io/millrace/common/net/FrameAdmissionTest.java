@@ -214,7 +214,7 @@ class FrameAdmissionTest {
         Client other = largest("b");
         assertThat(clients).filteredOn(Client::isRead).containsExactly(first);
 
-        var unused = first.channel.close();
+        var _ = first.channel.close();
         assertThat(clients).filteredOn(Client::isRead).containsExactly(second);
         var unusedToo = second.channel.close();
         assertThat(Stream.of(third, other)).filteredOn(Client::isRead).containsExactly(other);

@@ -21,7 +21,7 @@ class PeriodicTaskTest {
 
     @Test
     void retryingTaskRunsAgainAfterAnError() {
-        var unused = PeriodicTask.retrying("test", this::fail).start(channel.eventLoop(), DELAY);
+        var _ = PeriodicTask.retrying("test", this::fail).start(channel.eventLoop(), DELAY);
         advance();
         advance();
         assertThat(runs).isEqualTo(2);
@@ -29,7 +29,7 @@ class PeriodicTaskTest {
 
     @Test
     void failedTimerClosesItsConnection() {
-        var unused = PeriodicTask.closing(channel, this::fail).start(channel.eventLoop(), DELAY);
+        var _ = PeriodicTask.closing(channel, this::fail).start(channel.eventLoop(), DELAY);
         assertThat(channel.isOpen()).isTrue();
         advance();
         assertThat(channel.isOpen()).isFalse();

@@ -18,8 +18,8 @@ public record BrokerLoad(int brokerId, boolean diskFull, List<TopicLoad> topics)
 
     static BrokerLoad of(int brokerId, boolean diskFull, Map<PartitionKey, PartitionLoad> partitions) {
         Map<Long, List<PartitionLoad>> byTopic = new TreeMap<>();
-        partitions.forEach((id, load) -> byTopic.computeIfAbsent(id.topicId(), unused -> new ArrayList<>())
-                .add(load));
+        partitions.forEach((id, load) ->
+                byTopic.computeIfAbsent(id.topicId(), _ -> new ArrayList<>()).add(load));
         List<TopicLoad> topics = new ArrayList<>();
         byTopic.forEach((topic, loads) -> topics.add(new TopicLoad(topic, loads)));
         return new BrokerLoad(brokerId, diskFull, topics);

@@ -36,7 +36,7 @@ public final class TopicSpread {
     /** Adds a partition if the sign is 1, and removes it if the sign is -1. */
     public void add(long topicId, int broker, double weight, int sign) {
         Share before = share(topicId, broker);
-        shares.computeIfAbsent(topicId, unused -> new HashMap<>())
+        shares.computeIfAbsent(topicId, _ -> new HashMap<>())
                 .put(broker, new Share(before.partitions + sign, before.weight + sign * weight));
         if (Math.min(before.partitions, before.partitions + sign) == 1) {
             crowded.merge(topicId, sign, Integer::sum);

@@ -75,6 +75,6 @@ final class TransferWindow {
     }
 
     private Deque<Transfer> waitingAt(int broker) {
-        return waiting.computeIfAbsent(broker, unused -> new ArrayDeque<>());
+        return waiting.computeIfAbsent(broker, _ -> new ArrayDeque<>());
     }
 }

@@ -454,7 +454,7 @@ public record ClusterMetadata(
                 return rejectAsInvalid("topic " + requested.topic() + ": " + problem.get());
             }
             targetsByTopic
-                    .computeIfAbsent(requested.topic(), unused -> new ArrayList<>())
+                    .computeIfAbsent(requested.topic(), _ -> new ArrayList<>())
                     .add(requested);
         }
         List<TopicMetadata> changed = new ArrayList<>();

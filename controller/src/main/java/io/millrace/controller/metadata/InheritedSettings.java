@@ -85,7 +85,7 @@ public record InheritedSettings(NavigableMap<String, String> values) {
 
     private static Optional<String> problemOf(Map<String, String> settings) {
         try {
-            TopicSettings unused = TopicSettings.of(settings);
+            var _ = TopicSettings.of(settings);
             return Optional.empty();
         } catch (IllegalArgumentException e) {
             return Optional.of(String.valueOf(e.getMessage()));

@@ -42,19 +42,26 @@ final class SecurityRules {
     }
 
     private static Optional<ApiError> checkUserChange(SecurityMetadata state, SecurityChange change) {
-        if (change instanceof SecurityChange.CreateUser create) {
-            User user = create.user();
-            return state.users().containsKey(user.name())
-                    ? Optional.of(new SecurityError.UserAlreadyExists(user.name()))
-                    : checkRequester(state, create.requester(), user.principal(), user.superUser());
-        } else if (change instanceof SecurityChange.AlterUser alter) {
-            return checkExistingUser(state, alter.requester(), alter.name(), alter.superUser());
-        } else if (change instanceof SecurityChange.DeleteUser delete) {
-            return checkExistingUser(state, delete.requester(), delete.name(), Optional.of(false));
-        } else if (change instanceof SecurityChange.AlterCredentials alter) {
-            return checkCredentials(state, alter);
+        switch (change) {
+            case SecurityChange.CreateUser create -> {
+                User user = create.user();
+                return state.users().containsKey(user.name())
+                        ? Optional.of(new SecurityError.UserAlreadyExists(user.name()))
+                        : checkRequester(state, create.requester(), user.principal(), user.superUser());
+            }
+            case SecurityChange.AlterUser alter -> {
+                return checkExistingUser(state, alter.requester(), alter.name(), alter.superUser());
+            }
+            case SecurityChange.DeleteUser delete -> {
+                return checkExistingUser(state, delete.requester(), delete.name(), Optional.of(false));
+            }
+            case SecurityChange.AlterCredentials alter -> {
+                return checkCredentials(state, alter);
+            }
+            default -> {
+                return Optional.empty();
+            }
         }
-        return Optional.empty();
     }
 
     private static Optional<ApiError> checkCredentials(SecurityMetadata state, SecurityChange.AlterCredentials alter) {
@@ -107,37 +114,34 @@ final class SecurityRules {
         NavigableMap<QuotaEntity, Quota> quotas = new TreeMap<>(before.quotas());
         NavigableSet<CertificateId> revoked = new TreeSet<>(before.revoked());
         boolean initialized = before.initialized();
-        if (change instanceof SecurityChange.CreateInitialUsers initial) {
-            if (!initialized) {
-                initial.users().forEach(user -> users.putIfAbsent(user.name(), user));
+        switch (change) {
+            case SecurityChange.CreateInitialUsers initial -> {
+                if (!initialized) {
+                    initial.users().forEach(user -> users.putIfAbsent(user.name(), user));
+                }
+                initialized = true;
             }
-            initialized = true;
-        } else if (change instanceof SecurityChange.CreateUser create) {
-            users.put(create.user().name(), create.user());
-        } else if (change instanceof SecurityChange.AlterUser alter) {
-            users.computeIfPresent(alter.name(), (name, user) -> alter.applyTo(user));
-        } else if (change instanceof SecurityChange.AlterCredentials alter) {
-            users.compute(
-                    alter.name(),
-                    (name, user) -> alter.applyTo(Optional.ofNullable(user)).orElse(null));
-        } else if (change instanceof SecurityChange.DeleteUser delete) {
-            users.remove(delete.name());
-        } else if (change instanceof SecurityChange.CreateAcls create) {
-            acls.addAll(create.acls());
-        } else if (change instanceof SecurityChange.DeleteAcls delete) {
-            delete.acls().forEach(acls::remove);
-        } else if (change instanceof SecurityChange.AlterQuota alter) {
-            alterQuota(quotas, QuotaEntity.of(alter.principal()), alter.limits());
-        } else if (change instanceof SecurityChange.AlterEntityQuota alter) {
-            alterQuota(quotas, alter.entity(), alter.limits());
-        } else if (change instanceof SecurityChange.SetRevoked set) {
-            if (set.revoked()) {
-                revoked.add(set.certificate());
-            } else {
-                revoked.removeIf(set.certificate()::matches);
+            case SecurityChange.CreateUser create -> users.put(create.user().name(), create.user());
+            case SecurityChange.AlterUser alter ->
+                users.computeIfPresent(alter.name(), (name, user) -> alter.applyTo(user));
+            case SecurityChange.AlterCredentials alter ->
+                users.compute(
+                        alter.name(),
+                        (name, user) -> alter.applyTo(Optional.ofNullable(user)).orElse(null));
+            case SecurityChange.DeleteUser delete -> users.remove(delete.name());
+            case SecurityChange.CreateAcls create -> acls.addAll(create.acls());
+            case SecurityChange.DeleteAcls delete -> delete.acls().forEach(acls::remove);
+            case SecurityChange.AlterQuota alter ->
+                alterQuota(quotas, QuotaEntity.of(alter.principal()), alter.limits());
+            case SecurityChange.AlterEntityQuota alter -> alterQuota(quotas, alter.entity(), alter.limits());
+            case SecurityChange.SetRevoked set -> {
+                if (set.revoked()) {
+                    revoked.add(set.certificate());
+                } else {
+                    revoked.removeIf(set.certificate()::matches);
+                }
             }
-        } else {
-            throw new IllegalStateException("Unhandled change: " + change);
+            default -> throw new IllegalStateException("Unhandled change: " + change);
         }
         List<UUID> recent = new ArrayList<>(before.recentChanges());
         recent.add(id);

@@ -168,7 +168,7 @@ public final class TopicSettings {
             after.remove(DEDUPLICATION_WINDOW_MS.name(), OFF);
         }
         after.putAll(set);
-        TopicSettings unused = of(after);
+        var _ = of(after);
         return after;
     }
 

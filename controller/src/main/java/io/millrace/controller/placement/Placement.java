@@ -81,7 +81,7 @@ public final class Placement {
             capacity[i] = broker.map(BrokerRegistration::capacity).orElse(BrokerRegistration.DEFAULT_CAPACITY);
             int first = i;
             rack[i] = broker.flatMap(BrokerRegistration::rack)
-                    .map(name -> racks.computeIfAbsent(name, unused -> first))
+                    .map(name -> racks.computeIfAbsent(name, _ -> first))
                     .orElse(i);
             rackCapacity[rack[i]] += capacity[i];
         }

@@ -110,6 +110,6 @@ public final class ReassignmentWindow {
     }
 
     private Usage usage(int broker) {
-        return usageByBroker.computeIfAbsent(broker, unused -> new Usage());
+        return usageByBroker.computeIfAbsent(broker, _ -> new Usage());
     }
 }

@@ -252,13 +252,13 @@ public final class ReplicaBalancer {
                     .map(usageByBroker::get)
                     .filter(Objects::nonNull)
                     .filter(usage -> replicasInRackOf(usage, usage, partition) > 0)
-                    .max(Comparator.comparingDouble(BrokerUsage::relativeLoad).thenComparing(BrokerUsage::id));
+                    .max(Comparator.comparingDouble(BrokerUsage::relativeLoad).thenComparingInt(BrokerUsage::id));
             Optional<BrokerUsage> to = from.flatMap(leaving -> usageByBroker.values().stream()
                     .filter(usage -> usage.rack.isPresent() // a broker without a rack could be in any rack
                             && !partition.replicas().contains(usage.id)
                             && !full.contains(usage.id)
                             && replicasInRackOf(usage, leaving, partition) == 0)
-                    .min(Comparator.comparingDouble(BrokerUsage::relativeLoad).thenComparing(BrokerUsage::id)));
+                    .min(Comparator.comparingDouble(BrokerUsage::relativeLoad).thenComparingInt(BrokerUsage::id)));
             if (to.isPresent()) {
                 anyRackViolation = true;
                 moves.add(applyMove(
@@ -360,7 +360,7 @@ public final class ReplicaBalancer {
      */
     private Optional<Step> best(boolean forTopic) {
         List<BrokerUsage> byLoad = new ArrayList<>(usageByBroker.values());
-        byLoad.sort(Comparator.comparingDouble(BrokerUsage::relativeLoad).thenComparing(BrokerUsage::id));
+        byLoad.sort(Comparator.comparingDouble(BrokerUsage::relativeLoad).thenComparingInt(BrokerUsage::id));
         for (int from = byLoad.size() - 1; from >= 0; from--) {
             if (forTopic && byLoad.get(from).isSpread) {
                 continue;

@@ -393,9 +393,7 @@ class ReplicaBalancerTest {
         Map<Integer, Set<Integer>> mayGiveTo = new TreeMap<>();
         Map<Integer, Integer> leaderCounts = new TreeMap<>();
         for (List<Integer> replicas : topic.partitions()) {
-            mayGiveTo
-                    .computeIfAbsent(replicas.get(0), unused -> new TreeSet<>())
-                    .addAll(replicas);
+            mayGiveTo.computeIfAbsent(replicas.get(0), _ -> new TreeSet<>()).addAll(replicas);
             leaderCounts.merge(replicas.get(0), 1, Integer::sum);
         }
         leaderCounts.forEach((source, count) -> {

@@ -86,7 +86,7 @@ final class BatchHistory {
 
     private void skipBatch() {
         for (int remaining = read() % 2 == 1 ? 3 : 1; remaining > 0; remaining--) {
-            var unused = read();
+            var _ = read();
         }
     }
 

@@ -257,27 +257,24 @@ public final class ProducerState {
 
     /** Applies an uncommitted entry. */
     public void onAppended(LogUpdate update) {
-        if (update instanceof LogUpdate.Records records) {
-            onAppended(records);
-        } else if (update instanceof LogUpdate.DigestUpdate digestUpdate) {
-            if (digestUpdate.digest().hashes().isEmpty()) {
-                apply(digestUpdate.index(), digestUpdate.digest());
-            } else {
-                digests.add(new PendingDigest(digestUpdate, PendingDigest.NOT_YET));
+        switch (update) {
+            case LogUpdate.Records records -> onAppended(records);
+            case LogUpdate.DigestUpdate digestUpdate -> {
+                if (digestUpdate.digest().hashes().isEmpty()) {
+                    apply(digestUpdate.index(), digestUpdate.digest());
+                } else {
+                    digests.add(new PendingDigest(digestUpdate, PendingDigest.NOT_YET));
+                }
             }
-        } else if (update instanceof LogUpdate.TimeUpdate timeUpdate) {
-            producers.onLogTime(timeUpdate.index(), timeUpdate.time());
-            transactions.onLogTime(timeUpdate.index(), timeUpdate.time());
-        } else if (update instanceof LogUpdate.EvictionUpdate evicting) {
-            onEviction(evicting.index(), evicting.eviction());
-        } else if (update instanceof LogUpdate.LogStartUpdate start) {
-            logStart.onAppended(start.index(), start.offset());
-        } else if (update instanceof LogUpdate.SealUpdate sealed) {
-            uncommittedSeals.put(sealed.index(), sealed.seal());
-        } else if (update instanceof LogUpdate.ManifestUpdate manifest) {
-            logStart.onManifestAppended(manifest.index(), manifest.pointer());
-        } else {
-            throw new IllegalStateException("Unhandled update: " + update);
+            case LogUpdate.TimeUpdate timeUpdate -> {
+                producers.onLogTime(timeUpdate.index(), timeUpdate.time());
+                transactions.onLogTime(timeUpdate.index(), timeUpdate.time());
+            }
+            case LogUpdate.EvictionUpdate evicting -> onEviction(evicting.index(), evicting.eviction());
+            case LogUpdate.LogStartUpdate start -> logStart.onAppended(start.index(), start.offset());
+            case LogUpdate.SealUpdate sealed -> uncommittedSeals.put(sealed.index(), sealed.seal());
+            case LogUpdate.ManifestUpdate manifest -> logStart.onManifestAppended(manifest.index(), manifest.pointer());
+            default -> throw new IllegalStateException("Unhandled update: " + update);
         }
     }
 

@@ -414,20 +414,24 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
     /** Handles an event about the health of the Raft member. These bypass the queue, which may be paused for good. */
     private void onMemberEvent(RaftEvent event) {
-        if (event instanceof RaftEvent.CorruptionDetected detected) {
-            if (status.recordCorruption(detected.problem())) { // Every reader finds the same damage; log it once.
-                getContext().getLog().error("{} continues with a damaged log: {}", state.id(), detected.problem());
+        switch (event) {
+            case RaftEvent.CorruptionDetected detected -> {
+                if (status.recordCorruption(detected.problem())) { // Every reader finds the same damage; log it once.
+                    getContext().getLog().error("{} continues with a damaged log: {}", state.id(), detected.problem());
+                }
             }
-        } else if (event instanceof RaftEvent.Quarantined) {
-            endRun(ReplicaFailure.Kind.NEEDS_RESTART, "the replica is restarting after setting its damaged log aside");
-        } else if (event instanceof RaftEvent.Failed failed) {
-            if (failed.ioError()) {
-                failUntilDiskWorks(failed.problem());
-            } else {
-                fail(ReplicaFailure.Kind.PERMANENT, failed.problem());
+            case RaftEvent.Quarantined _ ->
+                endRun(
+                        ReplicaFailure.Kind.NEEDS_RESTART,
+                        "the replica is restarting after setting its damaged log aside");
+            case RaftEvent.Failed failed -> {
+                if (failed.ioError()) {
+                    failUntilDiskWorks(failed.problem());
+                } else {
+                    fail(ReplicaFailure.Kind.PERMANENT, failed.problem());
+                }
             }
-        } else {
-            throw new IllegalStateException("Unhandled Raft event: " + event);
+            default -> throw new IllegalStateException("Unhandled Raft event: " + event);
         }
     }
 

@@ -83,36 +83,27 @@ final class RaftEventHandler {
 
     /** Applies one event from the queue. If it needs an offset lookup, this pauses the queue. */
     void apply(RaftEvent event) {
-        if (event instanceof RaftEvent.Committed committed) {
-            onCommitted(committed);
-        } else if (event instanceof RaftEvent.Appended appended) {
-            onAppended(appended.entries());
-        } else if (event instanceof RaftEvent.ProposalAppended accepted) {
-            writes.onAppended(accepted);
-        } else if (event instanceof RaftEvent.ProposalRejected refused) {
-            onProposalRejected(refused);
-        } else if (event instanceof RaftEvent.RoleChanged change) {
-            onRoleChanged(change);
-        } else if (event instanceof RaftEvent.Truncated truncated) {
-            onTruncated(truncated.fromIndex());
-        } else if (event instanceof RaftEvent.Started started) {
-            onStarted(started);
-        } else if (event instanceof RaftEvent.SnapshotInstalled installed) {
-            onSnapshotInstalled(installed.snapshot());
-        } else if (event instanceof RaftEvent.ReadIndexResult read) {
-            reads.onReadIndex(read.readId(), read.outcome());
-        } else if (event instanceof RaftEvent.MembershipCommitted committed) {
-            reassignment.onMembershipCommitted(committed.membership());
-            evictor.onMembershipCommitted(committed.membership());
-        } else if (event instanceof RaftEvent.CaughtUp) {
-            writes.propose();
-        } else if (event instanceof RaftEvent.MembersInSync members) {
-            writes.onMembersInSync(members.voters(), members.awaited());
-            leadership.load().setLaggingMembers(members.lagging());
-        } else if (event instanceof RaftEvent.InSyncSetChanged changed) {
-            leadership.reportInSync(changed.brokers());
-        } else {
-            throw new IllegalStateException("Unhandled Raft event: " + event);
+        switch (event) {
+            case RaftEvent.Committed committed -> onCommitted(committed);
+            case RaftEvent.Appended appended -> onAppended(appended.entries());
+            case RaftEvent.ProposalAppended accepted -> writes.onAppended(accepted);
+            case RaftEvent.ProposalRejected refused -> onProposalRejected(refused);
+            case RaftEvent.RoleChanged change -> onRoleChanged(change);
+            case RaftEvent.Truncated truncated -> onTruncated(truncated.fromIndex());
+            case RaftEvent.Started started -> onStarted(started);
+            case RaftEvent.SnapshotInstalled installed -> onSnapshotInstalled(installed.snapshot());
+            case RaftEvent.ReadIndexResult read -> reads.onReadIndex(read.readId(), read.outcome());
+            case RaftEvent.MembershipCommitted committed -> {
+                reassignment.onMembershipCommitted(committed.membership());
+                evictor.onMembershipCommitted(committed.membership());
+            }
+            case RaftEvent.CaughtUp _ -> writes.propose();
+            case RaftEvent.MembersInSync members -> {
+                writes.onMembersInSync(members.voters(), members.awaited());
+                leadership.load().setLaggingMembers(members.lagging());
+            }
+            case RaftEvent.InSyncSetChanged changed -> leadership.reportInSync(changed.brokers());
+            default -> throw new IllegalStateException("Unhandled Raft event: " + event);
         }
     }
 

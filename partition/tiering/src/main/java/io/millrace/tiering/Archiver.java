@@ -145,7 +145,7 @@ public final class Archiver {
             writer.fill(local, round.uploadEndOffset(), batch -> schemas.get().collectIds(batch, schemaIds, guids));
             uploadSchemas(partition, schemaIds, guids);
             ObjectRef object = writer.upload(store, directory, round.generation());
-            var unused = reader.index(object);
+            var _ = reader.index(object);
             editor.append(object);
             editor.spill(pageRefs, store, directory, round.generation());
         }

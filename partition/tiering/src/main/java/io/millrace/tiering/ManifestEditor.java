@@ -209,7 +209,7 @@ final class ManifestEditor {
                 bytes.length,
                 Block.checksum(bytes, 0, bytes.length));
         store.put(page.key(), bytes, bytes.length);
-        var unused = reader.children(page); // Reading the page back verifies the upload.
+        var _ = reader.children(page); // Reading the page back verifies the upload.
         return page;
     }
 

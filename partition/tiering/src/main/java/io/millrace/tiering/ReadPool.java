@@ -43,7 +43,7 @@ final class ReadPool {
 
     <T> CompletableFuture<T> submit(String topic, Callable<T> read) {
         CompletableFuture<T> result = start(topic, read);
-        var unused = result.whenComplete((value, failure) -> failures.add(failure == null ? 0 : 1));
+        var _ = result.whenComplete((value, failure) -> failures.add(failure == null ? 0 : 1));
         return result;
     }
 

@@ -76,7 +76,7 @@ class ArchiverTest {
     @ValueSource(longs = {0, 2, 4, 7})
     void recoveredClusterContinuesFromTheSuccessorOfAReplacedManifest(long trimmedTo) throws IOException {
         ManifestPointer survivor = upload(null, 0, 4);
-        var unused = upload(survivor, trimmedTo, 12);
+        var _ = upload(survivor, trimmedTo, 12);
         List<String> inherited = store.keys("old/");
         RemotePartition recovered = Fixtures.partition("new", 1, Optional.empty());
         long start = Math.min(trimmedTo, 4);
@@ -158,7 +158,7 @@ class ArchiverTest {
 
     @Test
     void copyNeedsNothingOfItsSourceAndReleasesIt() throws IOException {
-        var unused = upload(null, 0, 12);
+        var _ = upload(null, 0, 12);
         RemotePartition copy = Fixtures.partition("new", 1, Optional.of(PARTITION.topicDirectory()));
 
         ManifestPointer pointer = finishCopy(copy, restoreAndAppend(copy, 0));
@@ -173,14 +173,14 @@ class ArchiverTest {
         ManifestPointer source = upload(null, 0, 12);
         RemotePartition copy = Fixtures.partition("new", 1, Optional.of(PARTITION.topicDirectory()));
         ManifestPointer attached = restoreAndAppend(copy, 0);
-        var unused = upload(source, 2, 13);
+        var _ = upload(source, 2, 13);
 
         assertReadable(reader.manifest(finishCopy(copy, attached).key()), 2, 12, 1);
     }
 
     @Test
     void copyReportsAnObjectThatItsSourceShouldHave() throws IOException {
-        var unused = upload(null, 0, 4);
+        var _ = upload(null, 0, 4);
         String lost = store.keys(PARTITION.directory() + ObjectKeys.DATA).get(2);
         store.delete(lost);
         RemotePartition copy = Fixtures.partition("new", 1, Optional.of(PARTITION.topicDirectory()));
@@ -205,7 +205,7 @@ class ArchiverTest {
 
     @Test
     void partlyDeletedSourceIsRefused() throws IOException {
-        var unused = upload(null, 0, 4);
+        var _ = upload(null, 0, 4);
         store.faults = (request, key, effect) -> {
             if (request == MemoryStore.Request.DELETE
                     && store.keys(PARTITION.directory() + ObjectKeys.DATA).size() < 4) {
@@ -226,7 +226,7 @@ class ArchiverTest {
         ManifestPointer pointer = upload(upload(null, 0, 11), startOffset, 12);
         DataObjectWriter orphan = new DataObjectWriter(3, 1 << 20);
         orphan.fill(Fixtures.endlessLog(2), 8, batch -> {});
-        var unused = orphan.upload(store, PARTITION.directory(), new Generation(0, 9));
+        var _ = orphan.upload(store, PARTITION.directory(), new Generation(0, 9));
         store.bytesOf(pointer.key())[100] ^= 1;
 
         ManifestPointer repaired = upload(pointer, startOffset, 13);
@@ -266,7 +266,7 @@ class ArchiverTest {
         ManifestPointer source = upload(null, 0, 12);
         RemotePartition restored = Fixtures.partition("new", 1, Optional.of(PARTITION.topicDirectory()));
         ManifestPointer pointer = restoreAndAppend(restored, 0);
-        var unused = upload(source, 2, 13);
+        var _ = upload(source, 2, 13);
 
         assertThat(store.keys(restored.directory() + ObjectKeys.DATA)).isEmpty();
         var next = archiver.prepare(restored, Fixtures.round(pointer, 2, 13), Fixtures.endlessLog(1));
@@ -281,14 +281,14 @@ class ArchiverTest {
         store.faults = (request, key, effect) -> {
             if (key.contains(ObjectKeys.PAGES)) {
                 store.faults = MemoryStore.Faults.NONE;
-                var unused = upload(source, 2, 13);
+                var _ = upload(source, 2, 13);
             }
             effect.run();
         };
         assertThatThrownBy(() -> restoreAndAppend(restored, 0)).hasMessageContaining("during the restore");
 
         store.keys(PARTITION.directory() + ObjectKeys.PAGES).forEach(store.objects::remove);
-        var unused = new StoreBrowser(store).findSource(store.urlOf("old"), "", "new");
+        var _ = new StoreBrowser(store).findSource(store.urlOf("old"), "", "new");
         assertThat(restoreAndAppend(restored, 1).endOffset()).isEqualTo(14);
     }
 

@@ -121,7 +121,7 @@ final class TieredGroup implements AutoCloseable {
 
     void transferTo(int broker) {
         await(() -> {
-            var unused = ask(leader, to -> new PartitionCommand.TransferLeadership(1, OptionalInt.of(broker), to));
+            var _ = ask(leader, to -> new PartitionCommand.TransferLeadership(1, OptionalInt.of(broker), to));
             assertThat(actors.status(broker).role()).isEqualTo("LEADER");
         });
         awaitLeader();
@@ -145,7 +145,7 @@ final class TieredGroup implements AutoCloseable {
 
     void end(long producer, boolean commit) {
         long number = transactionNumbers.merge(producer, 1L, Long::sum);
-        var unused = produce(new TransactionMarker(producer, (short) 0, number, commit).toBatch(nowMillis), 0);
+        var _ = produce(new TransactionMarker(producer, (short) 0, number, commit).toBatch(nowMillis), 0);
     }
 
     private long produce(Bytes batch, long number) {

@@ -66,13 +66,19 @@ public final class JsonForm {
     }
 
     private static Object plain(Object value) {
-        if (value instanceof Message message) {
-            return of(message);
-        } else if (value instanceof List<?> list) {
-            return list.stream().map(JsonForm::plain).toList();
-        } else if (value instanceof EnumValueDescriptor constant) {
-            return constant.getName();
+        switch (value) {
+            case Message message -> {
+                return of(message);
+            }
+            case List<?> list -> {
+                return list.stream().map(JsonForm::plain).toList();
+            }
+            case EnumValueDescriptor constant -> {
+                return constant.getName();
+            }
+            default -> {
+                return value;
+            }
         }
-        return value;
     }
 }

@@ -35,23 +35,31 @@ public enum Contradiction {
             return Optional.empty(); // The core does not use the contents of a stale message.
         }
         boolean isOwnTerm = state.role() == Role.LEADER && message.term() == state.term();
-        if (message instanceof Message.AppendAccepted accepted) {
-            return when(isOwnTerm && accepted.matchIndex() > state.log().lastIndex(), UNKNOWN_INDEX);
-        } else if (message instanceof Message.LeadershipProbe) {
-            return when(isOwnTerm, SECOND_LEADER);
-        } else if (message instanceof Message.InstallSnapshot install) {
-            return isOwnTerm
-                    ? Optional.of(SECOND_LEADER)
-                    : when(
-                            conflictsWithCommitted(
-                                    state.log(), install.snapshot().position()),
-                            COMMITTED_ENTRY);
-        } else if (message instanceof Message.Quiesce quiesce) {
-            return find(state, quiesce.asHeartbeat());
-        } else if (message instanceof Message.AppendRequest append) {
-            return isOwnTerm ? Optional.of(SECOND_LEADER) : findInEntries(state, append);
+        switch (message) {
+            case Message.AppendAccepted accepted -> {
+                return when(isOwnTerm && accepted.matchIndex() > state.log().lastIndex(), UNKNOWN_INDEX);
+            }
+            case Message.LeadershipProbe _ -> {
+                return when(isOwnTerm, SECOND_LEADER);
+            }
+            case Message.InstallSnapshot install -> {
+                return isOwnTerm
+                        ? Optional.of(SECOND_LEADER)
+                        : when(
+                                conflictsWithCommitted(
+                                        state.log(), install.snapshot().position()),
+                                COMMITTED_ENTRY);
+            }
+            case Message.Quiesce quiesce -> {
+                return find(state, quiesce.asHeartbeat());
+            }
+            case Message.AppendRequest append -> {
+                return isOwnTerm ? Optional.of(SECOND_LEADER) : findInEntries(state, append);
+            }
+            default -> {
+                return Optional.empty();
+            }
         }
-        return Optional.empty();
     }
 
     private static Optional<Contradiction> findInEntries(RaftState state, Message.AppendRequest append) {

@@ -127,48 +127,28 @@ public final class RaftCore {
     }
 
     private void dispatch(Input input) {
-        if (input instanceof Input.Received received) {
-            receive(received.message());
-        } else if (input instanceof Input.Durable durable) {
-            onDurable(durable);
-        } else if (input instanceof Input.Propose propose) {
-            leaderReplication.onPropose(propose);
-        } else if (input instanceof Input.Sent sent) {
-            leaderReplication.onSent(sent);
-        } else if (input instanceof Input.SnapshotSent sent) {
-            snapshots.onSnapshotSent(sent);
-        } else if (input instanceof Input.ChunkStored stored) {
-            snapshots.onChunkStored(stored);
-        } else if (input instanceof Input.TruncatePrefix request) {
-            snapshots.onTruncatePrefix(request.index());
-        } else if (input instanceof Input.PrefixTruncated truncated) {
-            snapshots.onPrefixTruncated(truncated.start());
-        } else if (input instanceof Input.TimePassed) {
-            onTimePassed();
-        } else if (input instanceof Input.Campaign) {
-            election.onCampaignRequested();
-        } else if (input instanceof Input.ReadIndex read) {
-            reads.onReadIndex(read.readId());
-        } else if (input instanceof Input.TargetMembers members) {
-            reconfiguration.onMembers(members);
-        } else if (input instanceof Input.TargetVoters target) {
-            reconfiguration.onTarget(target);
-        } else if (input instanceof Input.ChangeMembership request) {
-            reconfiguration.onChangeMembership(request.change());
-        } else if (input instanceof Input.TransferLeadership request) {
-            onTransferLeadership(request.target());
-        } else if (input instanceof Input.YieldLeadership) {
-            onYieldLeadership();
-        } else if (input instanceof Input.LogCorrupted) {
-            rebuild.onLogCorrupted();
-        } else if (input instanceof Input.PeerUnreachable lost) {
-            election.onPeerUnreachable(lost.node());
-        } else if (input instanceof Input.PeerReachable found) {
-            election.onPeerReachable(found.node());
-        } else if (input instanceof Input.Resign) {
-            onResign();
-        } else {
-            throw new IllegalStateException("Unhandled input: " + input);
+        switch (input) {
+            case Input.Received received -> receive(received.message());
+            case Input.Durable durable -> onDurable(durable);
+            case Input.Propose propose -> leaderReplication.onPropose(propose);
+            case Input.Sent sent -> leaderReplication.onSent(sent);
+            case Input.SnapshotSent sent -> snapshots.onSnapshotSent(sent);
+            case Input.ChunkStored stored -> snapshots.onChunkStored(stored);
+            case Input.TruncatePrefix request -> snapshots.onTruncatePrefix(request.index());
+            case Input.PrefixTruncated truncated -> snapshots.onPrefixTruncated(truncated.start());
+            case Input.TimePassed _ -> onTimePassed();
+            case Input.Campaign _ -> election.onCampaignRequested();
+            case Input.ReadIndex read -> reads.onReadIndex(read.readId());
+            case Input.TargetMembers members -> reconfiguration.onMembers(members);
+            case Input.TargetVoters target -> reconfiguration.onTarget(target);
+            case Input.ChangeMembership request -> reconfiguration.onChangeMembership(request.change());
+            case Input.TransferLeadership request -> onTransferLeadership(request.target());
+            case Input.YieldLeadership _ -> onYieldLeadership();
+            case Input.LogCorrupted _ -> rebuild.onLogCorrupted();
+            case Input.PeerUnreachable lost -> election.onPeerUnreachable(lost.node());
+            case Input.PeerReachable found -> election.onPeerReachable(found.node());
+            case Input.Resign _ -> onResign();
+            default -> throw new IllegalStateException("Unhandled input: " + input);
         }
     }
 
@@ -193,42 +173,28 @@ public final class RaftCore {
 
     /** Routes a message whose term is the current one or an earlier one. */
     private void dispatchMessage(Message message) {
-        if (message instanceof AppendRequest request) {
-            followerReplication.onAppendRequest(request);
-        } else if (message instanceof InstallSnapshot request) {
-            snapshots.onInstallSnapshot(request);
-        } else if (message instanceof SnapshotReceived response) {
-            snapshots.onSnapshotReceived(response);
-        } else if (message instanceof Quiesce quiesce) {
-            followerReplication.onQuiesce(quiesce);
-        } else if (message instanceof AppendAccepted response) {
-            leaderReplication.onAppendAccepted(response);
-        } else if (message instanceof AppendRejected response) {
-            leaderReplication.onAppendRejected(response);
-        } else if (message instanceof TimeoutNow request) {
-            election.onTimeoutNow(request);
-        } else if (message instanceof Resigned resigned) {
-            if (resigned.term() == state.term()) {
-                election.onPeerUnreachable(resigned.from());
+        switch (message) {
+            case AppendRequest request -> followerReplication.onAppendRequest(request);
+            case InstallSnapshot request -> snapshots.onInstallSnapshot(request);
+            case SnapshotReceived response -> snapshots.onSnapshotReceived(response);
+            case Quiesce quiesce -> followerReplication.onQuiesce(quiesce);
+            case AppendAccepted response -> leaderReplication.onAppendAccepted(response);
+            case AppendRejected response -> leaderReplication.onAppendRejected(response);
+            case TimeoutNow request -> election.onTimeoutNow(request);
+            case Resigned resigned -> {
+                if (resigned.term() == state.term()) {
+                    election.onPeerUnreachable(resigned.from());
+                }
             }
-        } else if (message instanceof LeadershipProbe probe) {
-            reads.onLeadershipProbe(probe);
-        } else if (message instanceof LeadershipConfirmed response) {
-            reads.onLeadershipConfirmed(response);
-        } else if (message instanceof RebuildRequest request) {
-            rebuild.onRebuildRequest(request);
-        } else if (message instanceof Message.Superseded notice) {
-            rebuild.onSuperseded(notice);
-        } else if (message instanceof ReadIndexRequest request) {
-            reads.onReadIndexRequest(request);
-        } else if (message instanceof ReadIndexResponse response) {
-            reads.onReadIndexResponse(response);
-        } else if (message instanceof VoteRequest request) {
-            election.onVoteRequest(request);
-        } else if (message instanceof VoteResponse response) {
-            election.onVoteResponse(response);
-        } else {
-            throw new IllegalStateException("Unhandled message: " + message);
+            case LeadershipProbe probe -> reads.onLeadershipProbe(probe);
+            case LeadershipConfirmed response -> reads.onLeadershipConfirmed(response);
+            case RebuildRequest request -> rebuild.onRebuildRequest(request);
+            case Message.Superseded notice -> rebuild.onSuperseded(notice);
+            case ReadIndexRequest request -> reads.onReadIndexRequest(request);
+            case ReadIndexResponse response -> reads.onReadIndexResponse(response);
+            case VoteRequest request -> election.onVoteRequest(request);
+            case VoteResponse response -> election.onVoteResponse(response);
+            default -> throw new IllegalStateException("Unhandled message: " + message);
         }
     }
 

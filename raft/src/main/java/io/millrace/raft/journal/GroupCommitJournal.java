@@ -76,7 +76,7 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
         this.listener = context().system().settings().setup().get(JournalListener.class);
         this.commits = new GroupCommit(this::write, blocking);
         // This fails only if the journal is closed or unusable, which the members then report.
-        var unused = CompletableFuture.runAsync(
+        var _ = CompletableFuture.runAsync(
                 () -> listener.ifPresent(
                         present -> present.findLostEvents(id -> highestSequenceNr(new JournalKey(id), 1))),
                 CompletableFuture.delayedExecutor(CHECK_DELAY_SECONDS, TimeUnit.SECONDS, blocking));
@@ -126,7 +126,7 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
 
     private void track(String persistenceId, CompletableFuture<?> write) {
         writesInFlight.put(persistenceId, write);
-        var unused = write.whenComplete((done, failure) -> writesInFlight.remove(persistenceId, write));
+        var _ = write.whenComplete((done, failure) -> writesInFlight.remove(persistenceId, write));
     }
 
     @Override

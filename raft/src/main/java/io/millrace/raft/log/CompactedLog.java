@@ -163,7 +163,7 @@ public final class CompactedLog implements Closeable {
             }
         }
         for (int slot = 0; slot < summary.slotCount(); slot++) {
-            var unused = slot(slot);
+            var _ = slot(slot);
         }
         return summary.sizeBytes();
     }

@@ -68,7 +68,7 @@ public final class IncomingCompactedLog {
             return Received.NOTHING;
         }
         // The store refuses the file only if the local log already covers more offsets, which is just as good.
-        var unused = store.install(pending);
+        var _ = store.install(pending);
         return new Received(id.sizeBytes(), OptionalLong.of(summary.endOffset()));
     }
 

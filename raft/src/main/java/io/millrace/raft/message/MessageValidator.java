@@ -81,7 +81,7 @@ public final class MessageValidator {
             checkRange("entry term", entry.term(), term, append.term());
             term = entry.term();
             if (entry.type() == EntryType.CONFIGURATION) {
-                var unused = MembershipCodec.decode(entry.payload());
+                var _ = MembershipCodec.decode(entry.payload());
             }
         }
     }

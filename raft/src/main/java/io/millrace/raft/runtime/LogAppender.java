@@ -48,7 +48,7 @@ final class LogAppender {
         }
         SegmentedLog.SharedAppend append = shared.get();
         long startNanos = System.nanoTime();
-        var unused = append.durable().whenComplete((done, failure) -> {
+        var _ = append.durable().whenComplete((done, failure) -> {
             if (failure != null) {
                 writer.tell(LogWriter.Shared.FAILED);
                 return;

@@ -240,37 +240,22 @@ final class LogWriter {
     }
 
     void on(Command command) {
-        if (command instanceof Write write) {
-            onWrite(write);
-        } else if (command instanceof Flush) {
-            onFlush();
-        } else if (command instanceof Shared notice) {
-            onShared(notice);
-        } else if (command instanceof Create) {
-            onCreate();
-        } else if (command instanceof Reset reset) {
-            onReset(reset);
-        } else if (command instanceof StoreChunk chunk) {
-            onStoreChunk(chunk);
-        } else if (command instanceof TruncatePrefix truncation) {
-            onTruncatePrefix(truncation);
-        } else if (command instanceof Roll) {
-            change(epoch, SegmentedLog::roll);
-        } else if (command instanceof ClearLossMark) {
-            change(epoch, open -> location.clearLossMark());
-        } else if (command instanceof SetPolicy change) {
-            onSetPolicy(change);
-        } else if (command instanceof SetSegmentBytes size) {
-            change(epoch, open -> open.setSegmentBytes(size.bytes()));
-        } else if (command instanceof FsyncTimeout) {
-            onFsyncTimeout();
-        } else if (command instanceof MarkerTimeout) {
-            onMarkerTimeout();
-
-        } else if (command instanceof Quarantine) {
-            onQuarantine();
-        } else {
-            throw new IllegalStateException("Unhandled command: " + command);
+        switch (command) {
+            case Write write -> onWrite(write);
+            case Flush _ -> onFlush();
+            case Shared notice -> onShared(notice);
+            case Create _ -> onCreate();
+            case Reset reset -> onReset(reset);
+            case StoreChunk chunk -> onStoreChunk(chunk);
+            case TruncatePrefix truncation -> onTruncatePrefix(truncation);
+            case Roll _ -> change(epoch, SegmentedLog::roll);
+            case ClearLossMark _ -> change(epoch, open -> location.clearLossMark());
+            case SetPolicy change -> onSetPolicy(change);
+            case SetSegmentBytes size -> change(epoch, open -> open.setSegmentBytes(size.bytes()));
+            case FsyncTimeout _ -> onFsyncTimeout();
+            case MarkerTimeout _ -> onMarkerTimeout();
+            case Quarantine _ -> onQuarantine();
+            default -> throw new IllegalStateException("Unhandled command: " + command);
         }
     }
 

@@ -274,16 +274,20 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
             PersistedHardState state, LogWriter.Event log, LogWriter.@Nullable Opened opened) {
         DataLossDetector.Found found = location.describe(state.toHardState(), lastSequenceNumber(actor), log);
         Start start = DataLossDetector.decide(group, found, location.lossMark(), () -> SECURE_RANDOM.nextLong() | 1);
-        if (start instanceof Start.Resume resume) {
-            resume.loss().ifPresent(this::reportDataLoss);
-            startOrCreateLog(state, opened);
-        } else if (start instanceof Start.Replace replace) {
-            replace.loss().ifPresent(this::reportDataLoss);
-            return persistAndStart(replace.hardState(), opened);
-        } else if (start instanceof Start.RecoverFromLog recover) {
-            readConfiguration(recover.replacement(), Objects.requireNonNull(opened));
-        } else {
-            return fail(new LogWriter.Failed(((Start.Refuse) start).problem(), false));
+        switch (start) {
+            case Start.Resume resume -> {
+                resume.loss().ifPresent(this::reportDataLoss);
+                startOrCreateLog(state, opened);
+            }
+            case Start.Replace replace -> {
+                replace.loss().ifPresent(this::reportDataLoss);
+                return persistAndStart(replace.hardState(), opened);
+            }
+            case Start.RecoverFromLog recover ->
+                readConfiguration(recover.replacement(), Objects.requireNonNull(opened));
+            default -> {
+                return fail(new LogWriter.Failed(((Start.Refuse) start).problem(), false));
+            }
         }
         return Effect().none();
     }

@@ -246,79 +246,103 @@ final class RaftMember {
      * @return the state to persist and the actions to run afterwards
      */
     Result on(RaftCommand command) {
-        if (command instanceof FromConnection fromConnection) {
-            return onFrame(fromConnection.frame());
-
-        } else if (command == LogAppender.Logged.INSTANCE) {
-            return onLogEvent(appender.takeDurable());
-        } else if (command instanceof RaftCommand.Deliver deliver) {
-            return onPeerMessage(deliver.message());
-        } else if (command instanceof RaftActor.FromLog fromLog) {
-            return onLogEvent(fromLog.event());
-        } else if (command instanceof RaftCommand.Propose propose) {
-            return onPropose(propose);
-        } else if (command instanceof LogSender.Event event) {
-            return stepIf(sender.on(event));
-        } else if (command == RaftCommand.ReportDroppedEntries.INSTANCE) {
-            appendFilter.reportDroppedEntries();
-            return none();
-        } else if (command instanceof RaftCommand.TruncatePrefix truncation) {
-            return step(new Input.TruncatePrefix(truncation.index()));
-        } else if (command instanceof SnapshotBuilt built) {
-            return onSnapshotBuilt(built);
-        } else if (command instanceof RaftCommand.ReportCorruption found) {
-            corrupted = true;
-            parent.tell(new RaftEvent.CorruptionDetected(found.problem()));
-            return step(new Input.LogCorrupted());
-        } else if (command instanceof Deadline) {
-            scheduledMillis = Long.MAX_VALUE;
-            if (core.isCampaignDue(nowMillis()) && nowMillis() < firstCampaignMillis) {
-                schedule(firstCampaignMillis);
-                return none();
-            } else if (core.isCampaignDue(nowMillis())) {
-                return campaign(new Input.TimePassed());
+        switch (command) {
+            case FromConnection fromConnection -> {
+                return onFrame(fromConnection.frame());
             }
-            refreshReachability();
-            Result result = step(new Input.TimePassed());
-            reportInSync();
-            return result;
-        } else if (command instanceof RaftCommand.SetMembers change) {
-            return step(new Input.TargetMembers(change.voters(), change.learners()));
-        } else if (command instanceof RaftCommand.SetTarget target) {
-            isLeaving = !target.voters().isEmpty() && !target.voters().contains(core.self());
-            return step(new Input.TargetVoters(target.voters(), target.votersForWrites()));
-        } else if (command instanceof RaftCommand.TransferLeadership request) {
-            return stepWithResponse(new Input.TransferLeadership(request.target()), response -> {
-                if (response instanceof CommandResult.TransferRejected refused) {
-                    request.replyTo().tell(new TransferOutcome.Rejected(refused.reason()));
-                } else {
-                    transfer = request;
+            case LogAppender.Logged.INSTANCE -> {
+                return onLogEvent(appender.takeDurable());
+            }
+            case RaftCommand.Deliver deliver -> {
+                return onPeerMessage(deliver.message());
+            }
+            case RaftActor.FromLog fromLog -> {
+                return onLogEvent(fromLog.event());
+            }
+            case RaftCommand.Propose propose -> {
+                return onPropose(propose);
+            }
+            case LogSender.Event event -> {
+                return stepIf(sender.on(event));
+            }
+            case RaftCommand.ReportDroppedEntries.INSTANCE -> {
+                appendFilter.reportDroppedEntries();
+                return none();
+            }
+            case RaftCommand.TruncatePrefix truncation -> {
+                return step(new Input.TruncatePrefix(truncation.index()));
+            }
+            case SnapshotBuilt built -> {
+                return onSnapshotBuilt(built);
+            }
+            case RaftCommand.ReportCorruption found -> {
+                corrupted = true;
+                parent.tell(new RaftEvent.CorruptionDetected(found.problem()));
+                return step(new Input.LogCorrupted());
+            }
+            case Deadline _ -> {
+                scheduledMillis = Long.MAX_VALUE;
+                if (core.isCampaignDue(nowMillis()) && nowMillis() < firstCampaignMillis) {
+                    schedule(firstCampaignMillis);
+                    return none();
+                } else if (core.isCampaignDue(nowMillis())) {
+                    return campaign(new Input.TimePassed());
                 }
-            });
-        } else if (command instanceof RaftCommand.YieldLeadership) {
-            return step(new Input.YieldLeadership());
-        } else if (command instanceof RaftCommand.Campaign) {
-            return campaign(new Input.Campaign());
-        } else if (command instanceof RaftCommand.PostponeCampaign wait) {
-            firstCampaignMillis = core.leader().isPresent() ? Long.MIN_VALUE : nowMillis() + wait.millis();
-            return none();
-        } else if (command instanceof ElectionPermit.Granted) {
-            return isBrokerStopping() ? none() : stepIf(electionPermit.onGranted(nowMillis()));
-        } else if (command instanceof RaftCommand.ReadIndex read) {
-            return step(new Input.ReadIndex(read.readId()));
-        } else if (command instanceof RaftCommand.ReachabilityChanged changed) {
-            return onReachabilityChanged(new NodeId(changed.brokerId()), changed.reachable());
-        } else if (command instanceof RaftCommand.GetStatus get) {
-            get.replyTo().tell(core.status());
-            return none();
-        } else if (command instanceof RaftCommand.CheckIdle check) {
-            Optional<IdleState> idle = idleState(check.brokersAllowedToLag())
-                    .filter(state -> state.last().index() == check.index());
-            passivated = check.stop() && idle.isPresent();
-            check.result().accept(idle);
-            return none();
+                refreshReachability();
+                Result result = step(new Input.TimePassed());
+                reportInSync();
+                return result;
+            }
+            case RaftCommand.SetMembers change -> {
+                return step(new Input.TargetMembers(change.voters(), change.learners()));
+            }
+            case RaftCommand.SetTarget target -> {
+                isLeaving = !target.voters().isEmpty() && !target.voters().contains(core.self());
+                return step(new Input.TargetVoters(target.voters(), target.votersForWrites()));
+            }
+            case RaftCommand.TransferLeadership request -> {
+                return stepWithResponse(new Input.TransferLeadership(request.target()), response -> {
+                    if (response instanceof CommandResult.TransferRejected refused) {
+                        request.replyTo().tell(new TransferOutcome.Rejected(refused.reason()));
+                    } else {
+                        transfer = request;
+                    }
+                });
+            }
+            case RaftCommand.YieldLeadership _ -> {
+                return step(new Input.YieldLeadership());
+            }
+            case RaftCommand.Campaign _ -> {
+                return campaign(new Input.Campaign());
+            }
+            case RaftCommand.PostponeCampaign wait -> {
+                firstCampaignMillis = core.leader().isPresent() ? Long.MIN_VALUE : nowMillis() + wait.millis();
+                return none();
+            }
+            case ElectionPermit.Granted _ -> {
+                return isBrokerStopping() ? none() : stepIf(electionPermit.onGranted(nowMillis()));
+            }
+            case RaftCommand.ReadIndex read -> {
+                return step(new Input.ReadIndex(read.readId()));
+            }
+            case RaftCommand.ReachabilityChanged changed -> {
+                return onReachabilityChanged(new NodeId(changed.brokerId()), changed.reachable());
+            }
+            case RaftCommand.GetStatus get -> {
+                get.replyTo().tell(core.status());
+                return none();
+            }
+            case RaftCommand.CheckIdle check -> {
+                Optional<IdleState> idle = idleState(check.brokersAllowedToLag())
+                        .filter(state -> state.last().index() == check.index());
+                passivated = check.stop() && idle.isPresent();
+                check.result().accept(idle);
+                return none();
+            }
+            default -> {
+                return Done.UNHANDLED;
+            }
         }
-        return Done.UNHANDLED;
     }
 
     private Optional<IdleState> idleState(Set<Integer> brokersAllowedToLag) {
@@ -434,30 +458,36 @@ final class RaftMember {
     }
 
     private Result onLogEvent(LogWriter.Event event) {
-        if (event instanceof LogWriter.Durable durable) {
-            // an older epoch may refer to entries that have since been truncated
-            if (durable.epoch() == core.logEpoch()) {
-                appender.onStored(durable.epoch());
-                log.onFlushed(durable.position().index());
-                // The parent may still read an uncommitted entry, and so may this member for a follower.
-                if (!group.id().isMetadata()) {
-                    log.evictIfUnread(Math.min(core.commitIndex(), core.replicatedIndex(nowMillis())));
+        switch (event) {
+            case LogWriter.Durable durable -> {
+                // an older epoch may refer to entries that have since been truncated
+                if (durable.epoch() == core.logEpoch()) {
+                    appender.onStored(durable.epoch());
+                    log.onFlushed(durable.position().index());
+                    // The parent may still read an uncommitted entry, and so may this member for a follower.
+                    if (!group.id().isMetadata()) {
+                        log.evictIfUnread(Math.min(core.commitIndex(), core.replicatedIndex(nowMillis())));
+                    }
+                    if (log.hasCaughtUp()) {
+                        parent.tell(new RaftEvent.CaughtUp());
+                    }
                 }
-                if (log.hasCaughtUp()) {
-                    parent.tell(new RaftEvent.CaughtUp());
-                }
+                return step(new Input.Durable(durable.epoch(), durable.position()));
             }
-            return step(new Input.Durable(durable.epoch(), durable.position()));
-        } else if (event instanceof LogWriter.ChunkStored stored) {
-            group.onCatchUp().run();
-            return step(new Input.ChunkStored(
-                    stored.received().bytes(), stored.received().endOffset()));
-        } else if (event instanceof LogWriter.PrefixTruncated truncated) {
-            var result = step(new Input.PrefixTruncated(truncated.start()));
-            onPrefixTruncationDone();
-            return result;
+            case LogWriter.ChunkStored stored -> {
+                group.onCatchUp().run();
+                return step(new Input.ChunkStored(
+                        stored.received().bytes(), stored.received().endOffset()));
+            }
+            case LogWriter.PrefixTruncated truncated -> {
+                var result = step(new Input.PrefixTruncated(truncated.start()));
+                onPrefixTruncationDone();
+                return result;
+            }
+            default -> {
+                return Done.UNHANDLED;
+            }
         }
-        return Done.UNHANDLED;
     }
 
     private Result onPropose(RaftCommand.Propose propose) {

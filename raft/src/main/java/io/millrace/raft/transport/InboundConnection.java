@@ -157,7 +157,7 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
         if (channel.isWritable()) {
             ByteBuffer frame = heartbeat.toFrame(lastSent);
             lastSent = heartbeat;
-            var unused = channel.writeAndFlush(Unpooled.wrappedBuffer(frame), channel.voidPromise());
+            var _ = channel.writeAndFlush(Unpooled.wrappedBuffer(frame), channel.voidPromise());
         } else {
             reject("The peer does not read its heartbeats");
         }
@@ -169,7 +169,7 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
             reject(PeerTlsHandler.describe(failure));
         } else if (cause instanceof IOException && !(cause instanceof FrameRejectedException)) {
             // A process that is killed with unread data resets its connections instead of closing them.
-            var unused = ctx.close();
+            var _ = ctx.close();
         } else {
             reject(cause.getMessage() == null ? cause.toString() : cause.getMessage());
         }
@@ -193,7 +193,7 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
             closedLocally = true;
         }
         if (channel.isOpen()) {
-            var unused = channel.close();
+            var _ = channel.close();
         }
     }
 

@@ -117,7 +117,7 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
                     ? channel.alloc().directBuffer(bytes, bytes)
                     : channel.alloc().heapBuffer(bytes, bytes);
             queue.drainTo(buffer);
-            var unused = channel.writeAndFlush(buffer, channel.voidPromise());
+            var _ = channel.writeAndFlush(buffer, channel.voidPromise());
         }
     }
 
@@ -205,7 +205,7 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
     /** Thread-safe. */
     void close() {
         if (channel.isOpen()) {
-            var unused = channel.close();
+            var _ = channel.close();
         }
     }
 }

@@ -209,7 +209,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
             throw bound.cause() instanceof IOException cause ? cause : new IOException(bound.cause());
         }
         this.port = ((InetSocketAddress) bound.channel().localAddress()).getPort();
-        var unused = PeriodicTask.retrying("peer-connection-check", this::checkConnections)
+        var _ = PeriodicTask.retrying("peer-connection-check", this::checkConnections)
                 .start(controlLoop, Duration.ZERO, settings.tick());
     }
 
@@ -582,7 +582,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
         public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
             log.warn("Cannot accept a peer connection: {}", cause.getMessage());
             ChannelConfig config = ctx.channel().config().setAutoRead(false);
-            var unused = ctx.executor().schedule(() -> config.setAutoRead(true), pauseMillis, TimeUnit.MILLISECONDS);
+            var _ = ctx.executor().schedule(() -> config.setAutoRead(true), pauseMillis, TimeUnit.MILLISECONDS);
         }
     }
 }

@@ -157,7 +157,7 @@ final class PeerMonitor {
                         delayMillis == 0
                                 ? this::update
                                 : () -> {
-                                    var unused = loop.schedule(this::update, delayMillis, TimeUnit.MILLISECONDS);
+                                    var _ = loop.schedule(this::update, delayMillis, TimeUnit.MILLISECONDS);
                                 });
             });
         }

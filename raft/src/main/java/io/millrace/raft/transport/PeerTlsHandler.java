@@ -98,7 +98,7 @@ final class PeerTlsHandler extends SslHandler {
         }
         super.channelRead(ctx, message);
         if (handshakeFuture().isSuccess() && engine().isInboundDone()) {
-            var unused = ctx.close(); // after close_notify, or because the peer's certificate was revoked
+            var _ = ctx.close(); // after close_notify, or because the peer's certificate was revoked
         }
     }
 
@@ -108,6 +108,6 @@ final class PeerTlsHandler extends SslHandler {
      */
     @Override
     public void close(ChannelHandlerContext ctx, ChannelPromise promise) {
-        var unused = ctx.close(promise);
+        var _ = ctx.close(promise);
     }
 }

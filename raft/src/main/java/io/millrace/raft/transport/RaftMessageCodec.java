@@ -106,44 +106,63 @@ public final class RaftMessageCodec {
     }
 
     private static byte typeOf(Message message) {
-        if (message instanceof Message.AppendRequest) {
-            return 1;
-        } else if (message instanceof Message.AppendAccepted) {
-            return 2;
-        } else if (message instanceof Message.AppendRejected) {
-            return 3;
-        } else if (message instanceof Message.VoteRequest) {
-            return 4;
-        } else if (message instanceof Message.VoteResponse) {
-            return 5;
-        } else if (message instanceof Message.PreVoteRequest) {
-            return 6;
-        } else if (message instanceof Message.PreVoteResponse) {
-            return 7;
-        } else if (message instanceof Message.Quiesce) {
-            return 8;
-        } else if (message instanceof Message.TimeoutNow) {
-            return 9;
-        } else if (message instanceof Message.LeadershipProbe) {
-            return 10;
-        } else if (message instanceof Message.LeadershipConfirmed) {
-            return 11;
-        } else if (message instanceof Message.ReadIndexRequest) {
-            return 12;
-        } else if (message instanceof Message.ReadIndexResponse) {
-            return 13;
-        } else if (message instanceof Message.InstallSnapshot) {
-            return 14;
-        } else if (message instanceof Message.SnapshotReceived) {
-            return 15;
-        } else if (message instanceof Message.RebuildRequest) {
-            return 16;
-        } else if (message instanceof Message.Resigned) {
-            return 17;
-        } else if (message instanceof Message.Superseded) {
-            return 18;
+        switch (message) {
+            case Message.AppendRequest _ -> {
+                return 1;
+            }
+            case Message.AppendAccepted _ -> {
+                return 2;
+            }
+            case Message.AppendRejected _ -> {
+                return 3;
+            }
+            case Message.VoteRequest _ -> {
+                return 4;
+            }
+            case Message.VoteResponse _ -> {
+                return 5;
+            }
+            case Message.PreVoteRequest _ -> {
+                return 6;
+            }
+            case Message.PreVoteResponse _ -> {
+                return 7;
+            }
+            case Message.Quiesce _ -> {
+                return 8;
+            }
+            case Message.TimeoutNow _ -> {
+                return 9;
+            }
+            case Message.LeadershipProbe _ -> {
+                return 10;
+            }
+            case Message.LeadershipConfirmed _ -> {
+                return 11;
+            }
+            case Message.ReadIndexRequest _ -> {
+                return 12;
+            }
+            case Message.ReadIndexResponse _ -> {
+                return 13;
+            }
+            case Message.InstallSnapshot _ -> {
+                return 14;
+            }
+            case Message.SnapshotReceived _ -> {
+                return 15;
+            }
+            case Message.RebuildRequest _ -> {
+                return 16;
+            }
+            case Message.Resigned _ -> {
+                return 17;
+            }
+            case Message.Superseded _ -> {
+                return 18;
+            }
+            default -> throw new IllegalArgumentException("No type code for " + message.getClass());
         }
-        throw new IllegalArgumentException("No type code for " + message.getClass());
     }
 
     /**

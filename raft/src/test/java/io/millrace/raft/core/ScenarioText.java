@@ -24,26 +24,37 @@ final class ScenarioText {
     }
 
     private static String fields(Message message) {
-        if (message instanceof Message.PreVoteRequest m) {
-            return " last=" + position(m.lastPosition());
-        } else if (message instanceof Message.PreVoteResponse m) {
-            return m.granted() ? " granted" : " refused";
-        } else if (message instanceof Message.VoteRequest m) {
-            return " last=" + position(m.lastPosition()) + (m.byTransfer() ? " byTransfer" : "");
-        } else if (message instanceof Message.VoteResponse m) {
-            return m.granted() ? " granted" : " refused";
-        } else if (message instanceof Message.AppendRequest m) {
-            String entries =
-                    m.entries().stream().map(e -> position(e.position())).collect(joining(" "));
-            return " prev=" + position(m.previous()) + " [" + entries + "] commit=" + m.commitIndex();
-        } else if (message instanceof Message.AppendAccepted m) {
-            return " match=" + m.matchIndex() + incarnation(m.incarnation()) + (m.recovered() ? "" : " recovering");
-        } else if (message instanceof Message.AppendRejected m) {
-            return " prev=" + m.previousIndex() + " hint=" + position(m.hint()) + incarnation(m.incarnation());
-        } else if (message instanceof Message.InstallSnapshot m) {
-            return " last=" + position(m.snapshot().position());
+        switch (message) {
+            case Message.PreVoteRequest m -> {
+                return " last=" + position(m.lastPosition());
+            }
+            case Message.PreVoteResponse m -> {
+                return m.granted() ? " granted" : " refused";
+            }
+            case Message.VoteRequest m -> {
+                return " last=" + position(m.lastPosition()) + (m.byTransfer() ? " byTransfer" : "");
+            }
+            case Message.VoteResponse m -> {
+                return m.granted() ? " granted" : " refused";
+            }
+            case Message.AppendRequest m -> {
+                String entries =
+                        m.entries().stream().map(e -> position(e.position())).collect(joining(" "));
+                return " prev=" + position(m.previous()) + " [" + entries + "] commit=" + m.commitIndex();
+            }
+            case Message.AppendAccepted m -> {
+                return " match=" + m.matchIndex() + incarnation(m.incarnation()) + (m.recovered() ? "" : " recovering");
+            }
+            case Message.AppendRejected m -> {
+                return " prev=" + m.previousIndex() + " hint=" + position(m.hint()) + incarnation(m.incarnation());
+            }
+            case Message.InstallSnapshot m -> {
+                return " last=" + position(m.snapshot().position());
+            }
+            default -> {
+                return message instanceof Message.Quiesce m ? " last=" + position(m.last()) : "";
+            }
         }
-        return message instanceof Message.Quiesce m ? " last=" + position(m.last()) : "";
     }
 
     static List<String> effects(HardState before, Output out) {

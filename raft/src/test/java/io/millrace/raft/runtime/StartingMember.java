@@ -143,16 +143,17 @@ public final class StartingMember {
         }
         DataLossDetector.Found found = location.describe(journal.state(), journal.events(), event);
         Start start = DataLossDetector.decide(group, found, location.lossMark(), () -> random.nextLong() | 1);
-        if (start instanceof Start.Resume resume) {
-            resume.loss().ifPresent(loss -> context.openLogs().onDataLoss(group.id(), loss));
-            startOrCreateLog();
-        } else if (start instanceof Start.Replace replace) {
-            replace.loss().ifPresent(loss -> context.openLogs().onDataLoss(group.id(), loss));
-            persistAndStart(replace.hardState());
-        } else if (start instanceof Start.RecoverFromLog recover) {
-            recoverFromLog(recover.replacement());
-        } else {
-            parent.accept(new RaftEvent.Failed(((Start.Refuse) start).problem()));
+        switch (start) {
+            case Start.Resume resume -> {
+                resume.loss().ifPresent(loss -> context.openLogs().onDataLoss(group.id(), loss));
+                startOrCreateLog();
+            }
+            case Start.Replace replace -> {
+                replace.loss().ifPresent(loss -> context.openLogs().onDataLoss(group.id(), loss));
+                persistAndStart(replace.hardState());
+            }
+            case Start.RecoverFromLog recover -> recoverFromLog(recover.replacement());
+            default -> parent.accept(new RaftEvent.Failed(((Start.Refuse) start).problem()));
         }
     }
 

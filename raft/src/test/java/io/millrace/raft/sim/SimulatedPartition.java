@@ -191,7 +191,7 @@ final class SimulatedPartition {
         if (outcome.isDone()) {
             enqueue(outcome.join());
         } else {
-            var unused = outcome.thenAccept(task -> world.timeline.after(0, () -> enqueue(task)));
+            var _ = outcome.thenAccept(task -> world.timeline.after(0, () -> enqueue(task)));
         }
     }
 

@@ -47,7 +47,7 @@ class SendQueueTest {
             added.add(add(random.nextInt(SUBQUEUES.size()), body));
             drain(random.nextInt(random.nextBoolean() ? 8 : 40_000));
         }
-        Comparator<ByteBuffer> bySubqueue = Comparator.comparing(frame -> frame.get(0));
+        Comparator<ByteBuffer> bySubqueue = Comparator.comparingInt(frame -> frame.get(0));
         assertThat(drainFrames().stream().sorted(bySubqueue).toList())
                 .isEqualTo(added.stream().sorted(bySubqueue).toList());
         assertThat(SUBQUEUES.stream().map(queue::bytes)).containsOnly(0L);

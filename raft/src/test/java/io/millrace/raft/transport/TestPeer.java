@@ -195,7 +195,7 @@ final class TestPeer implements FrameReceiver, AutoCloseable {
 
     /** Runs a task until one of its sockets closes. */
     private void inBackground(SocketTask task) {
-        var unused = threads.submit(() -> {
+        var _ = threads.submit(() -> {
             task.run();
             return true;
         });

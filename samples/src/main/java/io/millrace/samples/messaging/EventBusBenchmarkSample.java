@@ -103,7 +103,7 @@ public final class EventBusBenchmarkSample {
                 LockSupport.parkNanos(dueNanos - System.nanoTime());
             }
             int order = current.firstOrder + i % current.orders;
-            var unused = bus.publishAsync(new OrderChanged(order, i / current.orders, dueNanos, DETAILS));
+            var _ = bus.publishAsync(new OrderChanged(order, i / current.orders, dueNanos, DETAILS));
         }
         boolean complete =
                 current.done.completeOnTimeout(false, 2, TimeUnit.MINUTES).join();

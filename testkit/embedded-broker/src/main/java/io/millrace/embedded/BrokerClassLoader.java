@@ -61,7 +61,7 @@ final class BrokerClassLoader extends URLClassLoader {
     static synchronized EmbeddedBroker.Factory factory() {
         if (factory == null) {
             // Initialize the application's logging before the context class loader changes, because Log4j searches it.
-            var unused = LoggerFactory.getILoggerFactory();
+            var _ = LoggerFactory.getILoggerFactory();
             boolean hasBroker = APPLICATION.getResource("io/millrace/broker/Broker.class") != null;
             try {
                 ClassLoader loader = hasBroker ? APPLICATION : new BrokerClassLoader(unpackJars());

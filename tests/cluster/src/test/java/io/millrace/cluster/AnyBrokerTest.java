@@ -195,7 +195,7 @@ class AnyBrokerTest {
     }
 
     private static void create(int broker, String topic, int partitions, int replicationFactor) {
-        var unused = AdminServiceGrpc.newBlockingStub(CHANNELS.get(broker - 1))
+        var _ = AdminServiceGrpc.newBlockingStub(CHANNELS.get(broker - 1))
                 .createTopic(CreateTopicRequest.newBuilder()
                         .setName(topic)
                         .setPartitions(partitions)

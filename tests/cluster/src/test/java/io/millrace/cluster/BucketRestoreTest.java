@@ -185,7 +185,7 @@ class BucketRestoreTest {
 
     /** Compares the records of each partition in order, and reports only the first difference. */
     private void assertWritten(List<String> read) {
-        Comparator<String> byPartition = Comparator.comparing(line -> line.charAt(0));
+        Comparator<String> byPartition = Comparator.comparingInt(line -> line.charAt(0));
         assertIterableEquals(
                 written.stream().sorted(byPartition).toList(),
                 read.stream().sorted(byPartition).toList());

@@ -198,7 +198,7 @@ class ClientSettingsReferenceTest {
             arguments[i] = isChanged ? value : all[i].getAccessor().invoke(defaults);
         }
         try {
-            var unused = defaults.getClass().getConstructor(types).newInstance(arguments);
+            var _ = defaults.getClass().getConstructor(types).newInstance(arguments);
             return true;
         } catch (InvocationTargetException e) {
             assertThat(e).hasCauseInstanceOf(IllegalArgumentException.class);

@@ -97,6 +97,6 @@ class ConfigurationReferenceTest {
     private StringBuilder section(String key) {
         int dot = key.lastIndexOf('.');
         String title = dot < 0 ? GENERAL : "`" + key.substring(0, dot) + "`";
-        return sections.computeIfAbsent(title, unused -> new StringBuilder());
+        return sections.computeIfAbsent(title, _ -> new StringBuilder());
     }
 }

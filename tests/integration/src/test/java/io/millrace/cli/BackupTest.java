@@ -275,7 +275,7 @@ class BackupTest {
             for (int count = 1; !stopped.get(); count++) {
                 producer.beginTransaction();
                 for (String topic : List.of("credits", "debits")) {
-                    var unused = producer.send(
+                    var _ = producer.send(
                             new org.apache.kafka.clients.producer.ProducerRecord<>(topic, "kafka" + count, ""));
                     producer.flush();
                 }

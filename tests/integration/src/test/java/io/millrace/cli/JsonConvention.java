@@ -35,7 +35,7 @@ final class JsonConvention {
         require(!(node.isTextual() && node.asText().matches("-?[0-9]+")), path, "is an integer in a string");
         require(!(node.isNumber() && name.matches("broker|self|controller")), path, "needs the suffix Id");
         if ((name.endsWith("Id") || name.equals("leader")) && !node.isNull()) {
-            JsonNodeType first = idTypes.computeIfAbsent(name, unused -> node.getNodeType());
+            JsonNodeType first = idTypes.computeIfAbsent(name, _ -> node.getNodeType());
             require(first == node.getNodeType(), path, "is a " + first + " elsewhere");
         }
         if (node.isArray()) {

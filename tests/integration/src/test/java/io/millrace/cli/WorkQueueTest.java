@@ -117,7 +117,7 @@ class WorkQueueTest {
         send("long", "key", "slow", "bad");
         CountDownLatch failures = new CountDownLatch(2);
         try (QueueConsumer consumer = client.queue("long", List.of("long"), QueueSettings.DEFAULT.withWorkers(2))) {
-            var unused = consumer.processAsync(message -> {
+            var _ = consumer.processAsync(message -> {
                 if (valueOf(message).equals("bad")) {
                     failures.countDown();
                     throw new IOException("always");
@@ -225,7 +225,7 @@ class WorkQueueTest {
         });
         assertThat(consumer.poll(WAIT)).hasSize(1);
         CompletableFuture<Void> finished = new CompletableFuture<>();
-        var unused = client.queue("closing", "closing").processAsync(message -> {
+        var _ = client.queue("closing", "closing").processAsync(message -> {
             started.complete(null);
             finished.complete(left.get());
         });

@@ -48,7 +48,7 @@ class CompactedTopicClientTest {
                             Map.of("cleanup.policy", "compact", "delete.retention.ms", "0", "segment.ms", "1"));
             try (Producer producer = client.newProducer()) {
                 for (String key : List.of("x", "a", "x", "b")) {
-                    var unused = producer.send(ProducerRecord.of(TOPIC, Bytes.utf8(key), Bytes.utf8("value")));
+                    var _ = producer.send(ProducerRecord.of(TOPIC, Bytes.utf8(key), Bytes.utf8("value")));
                 }
                 producer.flush();
                 producer.send(ProducerRecord.of(TOPIC, Bytes.utf8("x"), null)).join();

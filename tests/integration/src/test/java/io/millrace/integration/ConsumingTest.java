@@ -68,7 +68,7 @@ class ConsumingTest {
 
     private static long write(Producer producer, long from, int count) {
         for (long number = from; number < from + count; number++) {
-            var unused = producer.send(
+            var _ = producer.send(
                     ProducerRecord.of("orders", null, Bytes.utf8("v" + number)).withPartition((int) (number % 3)));
         }
         producer.flush();
@@ -136,7 +136,7 @@ class ConsumingTest {
             client.admin().createTopic("orders", 1, Admin.REPLICATION_FACTOR_DEFAULT);
             Bytes value = Bytes.utf8("x".repeat(1_000));
             for (long at = 1; at <= 500; at++) {
-                var unused = producer.send(ProducerRecord.of("orders", value).withTimestamp(at * 1_000));
+                var _ = producer.send(ProducerRecord.of("orders", value).withTimestamp(at * 1_000));
             }
             producer.flush();
             TopicPartition partition = new TopicPartition("orders", 0);

@@ -76,7 +76,7 @@ class GroupConsumingTest {
 
     private static void produce(Producer producer, int from, int to) {
         IntStream.range(from, to).forEach(i -> {
-            var unused = producer.send(
+            var _ = producer.send(
                     ProducerRecord.of(TOPIC, null, Bytes.utf8("v" + i)).withPartition(i % PARTITIONS));
         });
         producer.flush();

@@ -117,7 +117,7 @@ class GroupRebalanceTest {
     private static int produce(MillraceClient client, int count) {
         try (Producer producer = client.newProducer()) {
             for (int i = 0; i < count; i++) {
-                var unused = producer.send(ProducerRecord.of(TOPIC, Bytes.utf8("k" + i), Bytes.utf8("v" + i)));
+                var _ = producer.send(ProducerRecord.of(TOPIC, Bytes.utf8("k" + i), Bytes.utf8("v" + i)));
             }
         }
         return count;

@@ -14,7 +14,6 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
-import io.millrace.client.producer.RecordMetadata;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.BrokerState;
@@ -37,7 +36,6 @@ import java.util.Map;
 import java.util.OptionalInt;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -150,7 +148,7 @@ class LeaderBalanceTest {
             assertThat(plan.getBrokersList()).hasSize(3).allMatch(load -> Math.abs(load.getAfter() - 1) < 0.01);
             assertThat(leader(client, 0)).hasValue(1);
             client.call(AdminServiceGrpc.getRebalanceLeadersMethod(), RebalanceLeadersRequest.getDefaultInstance());
-            var unused = awaitLeaders(client, LeaderBalanceTest::areBalanced);
+            var _ = awaitLeaders(client, LeaderBalanceTest::areBalanced);
 
             client.admin().createTopic("lonely", 1, 1);
             int holder = client.admin()
@@ -195,7 +193,7 @@ class LeaderBalanceTest {
         try (Producer producer = client.newProducer()) {
             for (int i = 0; i < 24_000; i++) {
                 ProducerRecord record = ProducerRecord.of("narrow", Bytes.wrap(new byte[1_000]));
-                CompletableFuture<RecordMetadata> unused = producer.send(record.withPartition(i % 6));
+                var _ = producer.send(record.withPartition(i % 6));
             }
         }
         int replicas = firstBroker(client).getReplicas();

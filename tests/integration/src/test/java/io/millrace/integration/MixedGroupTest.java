@@ -142,7 +142,7 @@ class MixedGroupTest {
 
     private void write(Producer producer) {
         for (int i = 0; i < 100; i++) {
-            var unused = producer.send(ProducerRecord.of(TOPIC, Bytes.utf8("key" + i), Bytes.utf8("v" + written++)));
+            var _ = producer.send(ProducerRecord.of(TOPIC, Bytes.utf8("key" + i), Bytes.utf8("v" + written++)));
         }
         producer.flush();
     }

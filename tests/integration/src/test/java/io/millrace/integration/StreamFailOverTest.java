@@ -83,7 +83,7 @@ class StreamFailOverTest {
     private static long write(Producer producer, long from) {
         long end = from + 100;
         LongStream.range(from, end).forEach(number -> {
-            var unused = producer.send(ProducerRecord.of(TOPIC, null, Bytes.utf8("v" + number)));
+            var _ = producer.send(ProducerRecord.of(TOPIC, null, Bytes.utf8("v" + number)));
         });
         return end;
     }

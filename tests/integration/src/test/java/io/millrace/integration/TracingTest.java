@@ -84,7 +84,7 @@ class TracingTest {
         ProducerRecord order = recordInNewTopic("orders");
         client.queueAdmin().alterGroup("billing", Map.of("max.retries", "1", "retry.backoff.ms", "1"));
         client.scheduler().schedule(order, Duration.ofMillis(100)).get();
-        var unused = client.queue("billing", "orders").processAsync(message -> {
+        var _ = client.queue("billing", "orders").processAsync(message -> {
             SDK.getTracer("shop").spanBuilder("charge").startSpan().end();
             throw new IOException("declined");
         });
@@ -182,7 +182,7 @@ class TracingTest {
                     .usePlaintext()
                     .build();
             try {
-                var unused = MessageServiceGrpc.newBlockingStub(channel).produce(request.build());
+                var _ = MessageServiceGrpc.newBlockingStub(channel).produce(request.build());
             } finally {
                 channel.shutdownNow();
             }

@@ -36,7 +36,7 @@ public final class Await {
      * @param what completes the sentence "Timed out waiting until"
      */
     public static void until(String what, Callable<Boolean> condition) {
-        var unused = until(what, condition, isMet -> isMet);
+        var _ = until(what, condition, isMet -> isMet);
     }
 
     /** Returns the first value of the probe that satisfies the condition. A timeout reports the last value. */

@@ -122,7 +122,7 @@ public final class GroupLagCache {
     private void refresh() {
         TreeMap<GroupTopic, Long> found = new TreeMap<>();
         Source source = sources.get();
-        var unused = CompletableFuture.completedStage(found)
+        var _ = CompletableFuture.completedStage(found)
                 .thenCompose(ignored -> source.groups())
                 .thenCompose(groups -> addAll(source, groups, found))
                 .whenComplete((done, thrown) -> {

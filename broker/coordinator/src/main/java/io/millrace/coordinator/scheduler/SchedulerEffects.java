@@ -69,33 +69,38 @@ public final class SchedulerEffects {
     }
 
     CompletionStage<Optional<Effect.Result>> perform(Effect effect, int partition) {
-        if (effect instanceof SchedulerEffect.Write it) {
-            Owner owner = Owner.ofAccount(it.entries().get(0).getAccount());
-            return CompletableFuture.completedFuture(it.entries())
-                    .thenApply(this::requireStorage)
-                    .thenCompose(entries -> payloads.as(owner).read(partition, entries))
-                    .thenCompose(records -> write(owner, partition, it, records))
-                    .thenApply(Optional::of);
-        } else if (effect instanceof SchedulerEffect.Copy it) {
-            return payloads.as(Owner.NONE)
-                    .copy(partition, it.entries())
-                    .thenApply(offsets -> Optional.of(new SchedulerEffect.Copied(it.entries(), offsets)));
-        } else if (effect instanceof SchedulerEffect.ReportLost it) {
-            IndexEntry entry = it.entry();
-            LOG.error(
-                    "Scheduled message {} of the topic with id {} has lost its payload",
-                    entry.getId(),
-                    entry.getTopicId());
-            observer.onUnreadable(
-                    TopicName.SCHEDULER_PAYLOADS,
-                    partition,
-                    entry.getPayloadOffset(),
-                    CoordinatorSettings.Unreadable.LOST_PAYLOAD);
-            return CompletableFuture.completedFuture(Optional.empty());
-        } else if (effect instanceof SchedulerEffect.Truncate it) {
-            return payloads.as(Owner.NONE).truncate(partition, it.offset()).thenApply(done -> Optional.empty());
+        switch (effect) {
+            case SchedulerEffect.Write it -> {
+                Owner owner = Owner.ofAccount(it.entries().get(0).getAccount());
+                return CompletableFuture.completedFuture(it.entries())
+                        .thenApply(this::requireStorage)
+                        .thenCompose(entries -> payloads.as(owner).read(partition, entries))
+                        .thenCompose(records -> write(owner, partition, it, records))
+                        .thenApply(Optional::of);
+            }
+            case SchedulerEffect.Copy it -> {
+                return payloads.as(Owner.NONE)
+                        .copy(partition, it.entries())
+                        .thenApply(offsets -> Optional.of(new SchedulerEffect.Copied(it.entries(), offsets)));
+            }
+            case SchedulerEffect.ReportLost it -> {
+                IndexEntry entry = it.entry();
+                LOG.error(
+                        "Scheduled message {} of the topic with id {} has lost its payload",
+                        entry.getId(),
+                        entry.getTopicId());
+                observer.onUnreadable(
+                        TopicName.SCHEDULER_PAYLOADS,
+                        partition,
+                        entry.getPayloadOffset(),
+                        CoordinatorSettings.Unreadable.LOST_PAYLOAD);
+                return CompletableFuture.completedFuture(Optional.empty());
+            }
+            case SchedulerEffect.Truncate it -> {
+                return payloads.as(Owner.NONE).truncate(partition, it.offset()).thenApply(done -> Optional.empty());
+            }
+            default -> throw new IllegalStateException("unexpected effect: " + effect);
         }
-        throw new IllegalStateException("unexpected effect: " + effect);
     }
 
     /** Fails the attempt while the target's owner is over its storage quota. The messages then wait. */

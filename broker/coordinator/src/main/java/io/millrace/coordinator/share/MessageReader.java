@@ -169,7 +169,7 @@ public final class MessageReader {
                         return CompletableFuture.completedFuture(left);
                     }
                     CompletableFuture<ReadResult> read = read(one, left, /* keepsBatch= */ false);
-                    var unused = timeout.whenComplete((never, thrown) -> read.completeExceptionally(thrown));
+                    var _ = timeout.whenComplete((never, thrown) -> read.completeExceptionally(thrown));
                     return read.thenApply(result -> {
                         accept(one, result);
                         return left

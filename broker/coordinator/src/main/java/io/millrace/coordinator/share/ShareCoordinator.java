@@ -139,15 +139,19 @@ public final class ShareCoordinator
 
     @Override
     public CompletionStage<Optional<Effect.Result>> perform(Effect effect) {
-        if (effect instanceof ShareEffect.Scan scan) {
-            return scanner.thenCompose(it -> it.scan(scan)).thenApply(Optional::of);
-        } else if (effect instanceof ShareEffect.WriteDeadLetters write) {
-            return deadLetters.thenCompose(it -> it.write(write)).thenApply(Optional::of);
-        } else if (effect instanceof ShareEffect.Count count) {
-            counter.accept(count.outcome(), count.messages());
-            return CompletableFuture.completedFuture(Optional.empty());
+        switch (effect) {
+            case ShareEffect.Scan scan -> {
+                return scanner.thenCompose(it -> it.scan(scan)).thenApply(Optional::of);
+            }
+            case ShareEffect.WriteDeadLetters write -> {
+                return deadLetters.thenCompose(it -> it.write(write)).thenApply(Optional::of);
+            }
+            case ShareEffect.Count count -> {
+                counter.accept(count.outcome(), count.messages());
+                return CompletableFuture.completedFuture(Optional.empty());
+            }
+            default -> throw new IllegalStateException("unexpected effect: " + effect);
         }
-        throw new IllegalStateException("unexpected effect: " + effect);
     }
 
     @Override

@@ -288,7 +288,7 @@ public final class ShareCoordinatorClient {
         ShareSettings.validate(changes, reset).ifPresent(error -> {
             throw error.asException();
         });
-        var unused = new RecordClassifier(
+        var _ = new RecordClassifier(
                 changes.getOrDefault(ShareSettings.FILTER, ""),
                 changes.getOrDefault(ShareSettings.PRIORITY, ""),
                 changes.getOrDefault(ShareSettings.FAIRNESS_KEY, ""),

@@ -82,7 +82,7 @@ public final class ShareRetention {
     /** Starts a check, unless the previous one is still in progress. It does not block. */
     public void check() {
         if (isChecking.compareAndSet(false, true)) {
-            var unused = CompletableFuture.completedFuture(metadata)
+            var _ = CompletableFuture.completedFuture(metadata)
                     .thenCompose(current -> checkAll(candidates(current.get())))
                     .whenComplete((done, failure) -> {
                         if (failure != null) {

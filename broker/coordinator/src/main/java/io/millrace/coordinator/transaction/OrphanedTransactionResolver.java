@@ -85,7 +85,7 @@ public final class OrphanedTransactionResolver {
     /** Starts a check, unless one is in progress. Whatever fails is tried again by a later one. Thread-safe. */
     public void check() {
         if (running.compareAndSet(false, true)) {
-            var unused = CompletableFuture.completedFuture(gateway.nowMillis() + TIMEOUT_MILLIS)
+            var _ = CompletableFuture.completedFuture(gateway.nowMillis() + TIMEOUT_MILLIS)
                     .thenCompose(deadline -> findCandidates(deadline).thenCompose(found -> resolve(found, deadline)))
                     .whenComplete((done, thrown) -> {
                         running.set(false);

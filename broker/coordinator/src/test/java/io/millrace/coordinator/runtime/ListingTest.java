@@ -38,7 +38,7 @@ class ListingTest {
 
     private Listing start() {
         List<Listing> started = new ArrayList<>();
-        var unused = Listing.collect(pool, listing -> {
+        var _ = Listing.collect(pool, listing -> {
             started.add(listing);
             return end;
         });

@@ -34,7 +34,7 @@ class TransactionCoordinatorTest {
         Logger logger = (Logger) LoggerFactory.getLogger(TransactionCoordinator.class);
         logger.addAppender(lines);
 
-        var unused = second.finish(0);
+        var _ = second.finish(0);
 
         logger.detachAppender(lines);
         assertThat(lines.list)

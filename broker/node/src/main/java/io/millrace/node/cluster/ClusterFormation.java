@@ -300,30 +300,38 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
         FormationRules rules = new FormationRules(
                 self, settings.hasSeeds(), seeds(), contacts, Map.copyOf(responses), client.securityMismatches());
         FormationRules.Step step = rules.next(searched(), bootstrapDelay);
-        if (step instanceof FormationRules.Wait wait) {
-            return waitBecause(wait.reason());
-        } else if (step instanceof FormationRules.Hold hold) {
-            listener.accept(Event.HELD);
-            return waitBecause(hold.reason());
-        } else if (step instanceof FormationRules.Reset) {
-            return finish(Event.RESET_ADMITTED);
-        } else if (step instanceof FormationRules.Refuse refusal) {
-            return refuse(new InvalidSettingsException(List.of(refusal.reason())));
-        } else if (step instanceof FormationRules.Adopt adopt) {
-            getContext()
-                    .getLog()
-                    .info("Found cluster {}", adopt.cluster().identity().clusterId());
-            return bind(adopt.cluster()) ? decide() : Behaviors.stopped();
-        } else if (step instanceof FormationRules.Connect connect) {
-            connect(connect);
-            return isRestoreAccepted(connect.offersRestore())
-                    ? finish(Event.RESTORE_ACCEPTED)
-                    : waitBecause(connect.problem());
-        } else if (step instanceof FormationRules.Form) {
-            requestSupport(self, rules);
-            return this;
+        switch (step) {
+            case FormationRules.Wait wait -> {
+                return waitBecause(wait.reason());
+            }
+            case FormationRules.Hold hold -> {
+                listener.accept(Event.HELD);
+                return waitBecause(hold.reason());
+            }
+            case FormationRules.Reset _ -> {
+                return finish(Event.RESET_ADMITTED);
+            }
+            case FormationRules.Refuse refusal -> {
+                return refuse(new InvalidSettingsException(List.of(refusal.reason())));
+            }
+            case FormationRules.Adopt adopt -> {
+                getContext()
+                        .getLog()
+                        .info("Found cluster {}", adopt.cluster().identity().clusterId());
+                return bind(adopt.cluster()) ? decide() : Behaviors.stopped();
+            }
+            case FormationRules.Connect connect -> {
+                connect(connect);
+                return isRestoreAccepted(connect.offersRestore())
+                        ? finish(Event.RESTORE_ACCEPTED)
+                        : waitBecause(connect.problem());
+            }
+            case FormationRules.Form _ -> {
+                requestSupport(self, rules);
+                return this;
+            }
+            default -> throw new IllegalStateException("Unhandled step: " + step);
         }
-        throw new IllegalStateException("Unhandled step: " + step);
     }
 
     private void connect(FormationRules.Connect step) {
@@ -344,7 +352,7 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
             }
             offersRestore = isSource;
         } catch (IOException e) {
-            var unused = waitBecause("cannot offer a restore in the data directory: " + e);
+            var _ = waitBecause("cannot offer a restore in the data directory: " + e);
         }
         return isSource && restoreOffer.isAccepted();
     }

@@ -191,8 +191,7 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
                     + NO_EFFECT_LENGTH_MAX + ". Reset some of them");
         }
         try {
-            BrokerSettings unused =
-                    SettingsReader.read(config(settings, "brokers").withFallback(startupSettings.akka()), List.of());
+            var _ = SettingsReader.read(config(settings, "brokers").withFallback(startupSettings.akka()), List.of());
             return Optional.empty();
         } catch (InvalidSettingsException e) {
             return Optional.of(String.join("; ", e.problems()));

@@ -108,37 +108,29 @@ final class EffectRunner implements LifecycleCore.Probes {
     }
 
     private void perform(LifecycleEffect effect) {
-        if (effect instanceof LifecycleEffect.Forward forward) {
-            runOf(forward.id()).actor().tell(forward.message());
-        } else if (effect instanceof LifecycleEffect.Respond respond) {
-            respond.request().replyTo().tell(respond.reply());
-        } else if (effect instanceof LifecycleEffect.StateChanged changed) {
-            onStateChanged(changed.id(), changed.state());
-        } else if (effect instanceof LifecycleEffect.SendReports send) {
-            sendReports(send);
-        } else if (effect instanceof LifecycleEffect.Start start) {
-            start(start);
-        } else if (effect instanceof LifecycleEffect.Check check) {
-            runOf(check.id()).actor().tell(messageFor(check));
-        } else if (effect instanceof LifecycleEffect.Passivate passivate) {
-            runOf(passivate.check().id())
-                    .actor()
-                    .tell(new PassivationRequest(messageFor(passivate.check()), passivate.position()));
-        } else if (effect instanceof LifecycleEffect.Claim claim) {
-            claim(claim);
-        } else if (effect instanceof LifecycleEffect.Disclaim disclaim) {
-            observe(new LeaderObserved(disclaim.id(), disclaim.term(), disclaim.leader(), Optional.empty(), List.of()));
-        } else if (effect instanceof LifecycleEffect.PublishSummary publish) {
-            publishSummary(publish);
-        } else if (effect instanceof LifecycleEffect.WithdrawSummary withdraw) {
-            withdrawSummary(withdraw.id());
-        } else if (effect instanceof LifecycleEffect.DeleteFiles delete) {
-            fileTasks.execute(() -> {
-                services.cleaner().remove(delete.id());
-                manager.tell(new ReplicaManager.Occurred(new LifecycleEvent.FilesDeleted(delete.id())));
-            });
-        } else {
-            throw new IllegalStateException("Unhandled effect: " + effect);
+        switch (effect) {
+            case LifecycleEffect.Forward forward -> runOf(forward.id()).actor().tell(forward.message());
+            case LifecycleEffect.Respond respond -> respond.request().replyTo().tell(respond.reply());
+            case LifecycleEffect.StateChanged changed -> onStateChanged(changed.id(), changed.state());
+            case LifecycleEffect.SendReports send -> sendReports(send);
+            case LifecycleEffect.Start start -> start(start);
+            case LifecycleEffect.Check check -> runOf(check.id()).actor().tell(messageFor(check));
+            case LifecycleEffect.Passivate passivate ->
+                runOf(passivate.check().id())
+                        .actor()
+                        .tell(new PassivationRequest(messageFor(passivate.check()), passivate.position()));
+            case LifecycleEffect.Claim claim -> claim(claim);
+            case LifecycleEffect.Disclaim disclaim ->
+                observe(new LeaderObserved(
+                        disclaim.id(), disclaim.term(), disclaim.leader(), Optional.empty(), List.of()));
+            case LifecycleEffect.PublishSummary publish -> publishSummary(publish);
+            case LifecycleEffect.WithdrawSummary withdraw -> withdrawSummary(withdraw.id());
+            case LifecycleEffect.DeleteFiles delete ->
+                fileTasks.execute(() -> {
+                    services.cleaner().remove(delete.id());
+                    manager.tell(new ReplicaManager.Occurred(new LifecycleEvent.FilesDeleted(delete.id())));
+                });
+            default -> throw new IllegalStateException("Unhandled effect: " + effect);
         }
     }
 

@@ -77,30 +77,29 @@ final class LifecycleCore {
     }
 
     private void handle(LifecycleEvent event) {
-        if (event instanceof LifecycleEvent.ForReplica forReplica) {
-            onReplicaEvent(forReplica);
-        } else if (event instanceof LifecycleEvent.TimePassed) {
-            context.timers.runExpired(context.nowMillis);
-        } else if (event instanceof LifecycleEvent.ReportsReceived received) {
-            context.exchange.onReports(received.broker(), received.batch());
-        } else if (event instanceof LifecycleEvent.AssignmentsChanged changed) {
-            onAssignmentsChanged(changed);
-        } else if (event instanceof LifecycleEvent.BrokerConnected connected) {
-            context.exchange.onConnected(connected.broker());
-        } else if (event instanceof LifecycleEvent.BrokerLost lost) {
-            context.exchange.onLost(lost.broker());
-        } else if (event instanceof LifecycleEvent.ConditionsChanged changed) {
-            // The number of slots follows the free memory, and changes often. It matters only for admission.
-            boolean affectsReplicas = !changed.conditions().withSlots(0).equals(context.conditions.withSlots(0));
-            context.conditions = changed.conditions();
-            if (affectsReplicas) {
-                replicas.values().forEach(ReplicaLifecycle::advance);
+        switch (event) {
+            case LifecycleEvent.ForReplica forReplica -> onReplicaEvent(forReplica);
+            case LifecycleEvent.TimePassed _ -> context.timers.runExpired(context.nowMillis);
+            case LifecycleEvent.ReportsReceived received ->
+                context.exchange.onReports(received.broker(), received.batch());
+            case LifecycleEvent.AssignmentsChanged changed -> onAssignmentsChanged(changed);
+            case LifecycleEvent.BrokerConnected connected -> context.exchange.onConnected(connected.broker());
+            case LifecycleEvent.BrokerLost lost -> context.exchange.onLost(lost.broker());
+            case LifecycleEvent.ConditionsChanged changed -> {
+                // The number of slots follows the free memory, and changes often. It matters only for admission.
+                boolean affectsReplicas = !changed.conditions().withSlots(0).equals(context.conditions.withSlots(0));
+                context.conditions = changed.conditions();
+                if (affectsReplicas) {
+                    replicas.values().forEach(ReplicaLifecycle::advance);
+                }
             }
-        } else if (event instanceof LifecycleEvent.CleanupTime time) {
-            context.clusterMillis = time.clusterMillis();
-            replicas.values().stream().filter(ReplicaLifecycle::isCleanupDue).forEach(ReplicaLifecycle::advance);
-        } else {
-            throw new IllegalStateException("Unhandled event: " + event);
+            case LifecycleEvent.CleanupTime time -> {
+                context.clusterMillis = time.clusterMillis();
+                replicas.values().stream()
+                        .filter(ReplicaLifecycle::isCleanupDue)
+                        .forEach(ReplicaLifecycle::advance);
+            }
+            default -> throw new IllegalStateException("Unhandled event: " + event);
         }
     }
 

@@ -570,19 +570,29 @@ final class ReplicaLifecycle {
     }
 
     private MemberReport reportOf(LifecycleState reported) {
-        if (reported instanceof Passive passive) {
-            return new MemberReport(
-                    MemberReport.Kind.PASSIVE, passive.stored().raft().last());
-        } else if (reported instanceof Passivating passivating) {
-            return reportOf(passivating.previous());
-        } else if (reported instanceof Idle idle) {
-            return new MemberReport(MemberReport.Kind.IDLE_LEADER, idle.log().last());
-        } else if (reported instanceof Draining draining
-                && draining.log().filter(log -> log.leader() == id.brokerId()).isPresent()) {
-            return new MemberReport(
-                    MemberReport.Kind.IDLE_LEADER, draining.log().get().last());
+        switch (reported) {
+            case Passive passive -> {
+                return new MemberReport(
+                        MemberReport.Kind.PASSIVE, passive.stored().raft().last());
+            }
+            case Passivating passivating -> {
+                return reportOf(passivating.previous());
+            }
+            case Idle idle -> {
+                return new MemberReport(
+                        MemberReport.Kind.IDLE_LEADER, idle.log().last());
+            }
+            case Draining draining
+            when draining.log().filter(log -> log.leader() == id.brokerId()).isPresent() -> {
+                return new MemberReport(
+                        MemberReport.Kind.IDLE_LEADER, draining.log().get().last());
+            }
+            default -> {
+                return reported.takesSlot() && !(reported instanceof Stopping)
+                        ? MemberReport.ACTIVE
+                        : MemberReport.UNKNOWN;
+            }
         }
-        return reported.takesSlot() && !(reported instanceof Stopping) ? MemberReport.ACTIVE : MemberReport.UNKNOWN;
     }
 
     boolean hasPeerOn(int broker) {

@@ -70,7 +70,7 @@ public final class LeaderEvacuator {
         boolean wasDraining = draining;
         draining = metadata.draining().contains(brokerId);
         if (draining && !wasDraining) {
-            var unused = evacuate(DRAIN_TIMEOUT);
+            var _ = evacuate(DRAIN_TIMEOUT);
         }
     }
 

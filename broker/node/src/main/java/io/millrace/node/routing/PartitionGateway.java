@@ -183,7 +183,7 @@ public final class PartitionGateway {
             WriteTracer.Trace trace = tracer.start(target, write);
             if (trace != null) {
                 PartitionCall call = admit(target, write.withTimings(), deadlineMillis, requiredLeader);
-                var unused = call.response().whenComplete(trace::end);
+                var _ = call.response().whenComplete(trace::end);
                 return call;
             }
         }
@@ -232,7 +232,7 @@ public final class PartitionGateway {
             long beginNanos = System.nanoTime();
             long wastedBytes = isPrepaid ? 0 : LargeArrays.wasteOf(size);
             requests.add(owner.account(), wastedBytes);
-            var unused = call.response().whenComplete((reply, thrown) -> {
+            var _ = call.response().whenComplete((reply, thrown) -> {
                 memory.add(owner.account(), -callBytes);
                 requests.add(owner.account(), -size - wastedBytes);
                 release(owner, pending, size);

@@ -14,31 +14,38 @@ final class SequenceErrors {
     static ApiError of(PartitionReply.SequenceRejected refused, PartitionTarget target) {
         ProducerBatch batch = refused.batch();
         long producerId = batch.producerId();
-        if (refused.verdict() instanceof SequenceVerdict.Fenced fenced) {
-            return new RecordError.ProducerFenced(
-                    target.topic(), target.partition(), producerId, batch.epoch(), fenced.currentEpoch());
-        } else if (refused.verdict() instanceof SequenceVerdict.OutOfOrder outOfOrder) {
-            return new RecordError.OutOfOrderSequence(
-                    target.topic(),
-                    target.partition(),
-                    producerId,
-                    batch.baseSequence(),
-                    outOfOrder.expectedSequence());
-        } else if (refused.verdict() instanceof SequenceVerdict.DuplicateTooOld) {
-            return new RecordError.DuplicateTooOld(
-                    target.topic(), target.partition(), producerId, batch.baseSequence());
-        } else if (refused.verdict() instanceof SequenceVerdict.TransactionEnded) {
-            return new TransactionError.InvalidTransactionState(
-                    "",
-                    "the write of producer " + producerId + " with epoch " + batch.epoch() + " to partition "
-                            + target.partition() + " of topic " + target.topic()
-                            + " is not part of the producer's open transaction");
-        } else if (refused.verdict() instanceof SequenceVerdict.TooManyTransactions full) {
-            return new TransactionError.TransactionLimitReached(
-                    (full.aborted() ? "retained aborted" : "open") + " transactions in a partition", full.limit());
-        } else if (refused.verdict() instanceof SequenceVerdict.UnknownProducer) {
-            return new RecordError.UnknownProducer(target.topic(), target.partition(), producerId);
+        switch (refused.verdict()) {
+            case SequenceVerdict.Fenced fenced -> {
+                return new RecordError.ProducerFenced(
+                        target.topic(), target.partition(), producerId, batch.epoch(), fenced.currentEpoch());
+            }
+            case SequenceVerdict.OutOfOrder outOfOrder -> {
+                return new RecordError.OutOfOrderSequence(
+                        target.topic(),
+                        target.partition(),
+                        producerId,
+                        batch.baseSequence(),
+                        outOfOrder.expectedSequence());
+            }
+            case SequenceVerdict.DuplicateTooOld _ -> {
+                return new RecordError.DuplicateTooOld(
+                        target.topic(), target.partition(), producerId, batch.baseSequence());
+            }
+            case SequenceVerdict.TransactionEnded _ -> {
+                return new TransactionError.InvalidTransactionState(
+                        "",
+                        "the write of producer " + producerId + " with epoch " + batch.epoch() + " to partition "
+                                + target.partition() + " of topic " + target.topic()
+                                + " is not part of the producer's open transaction");
+            }
+            case SequenceVerdict.TooManyTransactions full -> {
+                return new TransactionError.TransactionLimitReached(
+                        (full.aborted() ? "retained aborted" : "open") + " transactions in a partition", full.limit());
+            }
+            case SequenceVerdict.UnknownProducer _ -> {
+                return new RecordError.UnknownProducer(target.topic(), target.partition(), producerId);
+            }
+            default -> throw new IllegalStateException("Unhandled verdict: " + refused.verdict());
         }
-        throw new IllegalStateException("Unhandled verdict: " + refused.verdict());
     }
 }

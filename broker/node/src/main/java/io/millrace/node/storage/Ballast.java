@@ -36,7 +36,7 @@ public final class Ballast implements AutoCloseable {
 
     /** Creates and deletes the file as the free space changes, until this is closed. */
     public void maintain(Path directory, DiskReserve reserve) {
-        var unused = PeriodicTask.retrying("ballast", () -> update(directory, reserve))
+        var _ = PeriodicTask.retrying("ballast", () -> update(directory, reserve))
                 .start(thread, FIRST_CHECK_DELAY, Duration.ofSeconds(1));
     }
 

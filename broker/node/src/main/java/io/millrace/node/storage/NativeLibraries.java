@@ -85,7 +85,7 @@ public final class NativeLibraries {
         Path directory = Files.createDirectories(temporary.resolve("millrace-native"));
         Path lockFile = temporary.resolve("millrace-native.lock");
         try (FileChannel lock = FileChannel.open(lockFile, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
-            var unused = lock.lock(); // Otherwise another process could delete a DLL before it is loaded.
+            var _ = lock.lock(); // Otherwise another process could delete a DLL before it is loaded.
             loadFrom(directory, WINDOWS_ADVICE);
         }
     }

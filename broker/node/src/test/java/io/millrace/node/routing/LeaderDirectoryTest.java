@@ -228,7 +228,7 @@ class LeaderDirectoryTest {
         LeaderDirectory.Claim leads = new LeaderDirectory.Claim(7, 0, 3, OTHER, remoteRef, List.of());
         LeaderDirectory.Claim withdrawn = new LeaderDirectory.Claim(7, 1, 3, OTHER, null, List.of());
 
-        var unused = KIT.serializationTestKit()
+        var _ = KIT.serializationTestKit()
                 .verifySerialization(new LeaderDirectory.Claims(1, List.of(leads, withdrawn), OTHER), true);
         var unusedAck = KIT.serializationTestKit().verifySerialization(new LeaderDirectory.ClaimsAck(1, OTHER), true);
     }

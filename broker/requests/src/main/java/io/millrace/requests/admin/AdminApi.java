@@ -172,7 +172,7 @@ public final class AdminApi {
      */
     public CompletionStage<RestoreTopicResponse> restoreTopic(RestoreTopicRequest request, RequestContext context) {
         return access.asSuperUser(context, "restore-topic", AuditDetails.of(request), () -> {
-            var unused = topics.metadata(); // Fails until the cluster id is known.
+            var _ = topics.metadata(); // Fails until the cluster id is known.
             access.requireWritable(context);
             refuseRestoreSource(request.getSettingsMap());
             return tiering.findRestoreSource(request.getSourceUrl(), request.getSourceTopic())
@@ -563,7 +563,7 @@ public final class AdminApi {
                 topics.topicWithId(topicId).orElseThrow(() -> new TopicError.UnknownTopic("").asException());
         Resource resource = Resource.topic(topic.name());
         if (!access.allows(context, Operation.DESCRIBE, resource)) {
-            var unused = access.deny(context, Operation.DESCRIBE, resource);
+            var _ = access.deny(context, Operation.DESCRIBE, resource);
             throw new SecurityError.NotAuthorized(Operation.DESCRIBE.name(), Resource.Type.TOPIC.name(), "")
                     .asException();
         }

@@ -56,11 +56,11 @@ final class TopicAutoCreator {
             }
             Owner owner = access.owner(context);
             creations.acquire(owner, 1);
-            var unused = attempt.whenComplete((created, thrown) -> creations.add(owner, -1));
+            var _ = attempt.whenComplete((created, thrown) -> creations.add(owner, -1));
             inProgress.put(topic, attempt);
         }
         try {
-            var unused = access.audited(
+            var _ = access.audited(
                             context,
                             resource,
                             "create-topic",

@@ -315,7 +315,7 @@ final class ConsumeSession implements StreamMembership.Listener {
         Map<Long, TopicPartitions.Builder> topics = new LinkedHashMap<>();
         select(condition).stream()
                 .map(OwnedPartition::id)
-                .sorted(Comparator.comparing(OwnedPartition.Id::topic).thenComparing(OwnedPartition.Id::partition))
+                .sorted(Comparator.comparing(OwnedPartition.Id::topic).thenComparingInt(OwnedPartition.Id::partition))
                 .forEach(id -> topics.computeIfAbsent(id.topicId(), topicId -> TopicPartitions.newBuilder())
                         .setTopic(id.topic())
                         .setTopicId(id.topicId())

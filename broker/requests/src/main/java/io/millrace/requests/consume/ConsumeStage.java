@@ -300,7 +300,7 @@ final class ConsumeStage extends GraphStage<FlowShape<ConsumeRequest, ConsumeRes
             } catch (RuntimeException e) {
                 response = CompletableFuture.failedFuture(e);
             }
-            var unused = response.whenComplete((result, thrown) -> events.invoke(() -> {
+            var _ = response.whenComplete((result, thrown) -> events.invoke(() -> {
                 if (thrown == null) {
                     callback.onResponse().accept(result);
                 } else if (ApiException.unwrap(thrown) instanceof ApiException expected) {

@@ -26,7 +26,7 @@ public final class OpenStreams {
         allowance.resize(STREAM_BYTES);
         Entry entry = new Entry(ended, stop);
         entries.add(entry);
-        var unused = ended.thenRun(() -> {
+        var _ = ended.thenRun(() -> {
             entries.remove(entry);
             allowance.close();
         });

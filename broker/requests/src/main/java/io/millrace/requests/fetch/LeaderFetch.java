@@ -168,7 +168,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                     limits.waitMillis() > 0,
                     this,
                     backend.errors()::toApiError);
-            var unused = reads.result().thenRun(this::onProgress);
+            var _ = reads.result().thenRun(this::onProgress);
         }
 
         /** Reads the partitions that are no longer idle, and then either responds or waits. */
@@ -275,7 +275,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                 waiting = true;
                 memory.releaseUnused();
                 context.oversizedBatchBytes.set(0);
-                var unused = expired.thenAccept(isDue -> {
+                var _ = expired.thenAccept(isDue -> {
                     if (isDue) {
                         advanceLater();
                     }

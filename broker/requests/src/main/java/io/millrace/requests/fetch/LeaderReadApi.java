@@ -233,7 +233,7 @@ public final class LeaderReadApi {
             try {
                 ReplicaSelector.Selection selection = resolve(partition.source, options.rack(), denied, caller);
                 PartitionTarget target = selection.target();
-                var unused = topics.readableTopic(target.topic());
+                var _ = topics.readableTopic(target.topic());
                 if (selection.preferred().isPresent() && localLeaders.isRemote(target, partition.offset)) {
                     // Only a leader prefetches, so a follower would make the client's other partitions wait.
                     selection = resolve(partition.source, Optional.empty(), denied, caller);

@@ -170,7 +170,7 @@ final class MultiPartitionFetch {
         int atLeast = waits ? slot.sizeBytes() + 1 : 1;
         PendingFetch pending = sender.send(target, slot.spec.offset(), slot.spec.maxBytes(), atLeast, waits);
         slot.pending = pending;
-        var unused = pending.response().whenComplete((reply, thrown) -> onResponse(slot, reply, thrown, waits));
+        var _ = pending.response().whenComplete((reply, thrown) -> onResponse(slot, reply, thrown, waits));
     }
 
     private synchronized void onResponse(

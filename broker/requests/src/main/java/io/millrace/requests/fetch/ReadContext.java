@@ -191,7 +191,7 @@ public final class ReadContext {
             PartitionTarget target, PartitionRequest request, long deadlineMillis, OptionalInt requiredLeader) {
         PartitionCall call = gateway.send(target, request, deadlineMillis, requiredLeader);
         inFlight.add(call);
-        var unused = call.response().whenComplete((reply, thrown) -> {
+        var _ = call.response().whenComplete((reply, thrown) -> {
             inFlight.remove(call);
             if (reply instanceof PartitionReply.Fetched fetched) {
                 ends.update(target.key(), fetched.highWatermark(), fetched.lastStableOffset());
@@ -211,7 +211,7 @@ public final class ReadContext {
     void startTimer(CompletableFuture<Boolean> expired, long atMillis) {
         timers.add(expired);
         long waitMillis = Math.min(atMillis - nowMillis(), isWaitShortened ? SHORT_WAIT_MILLIS : Long.MAX_VALUE);
-        var unused = expired.completeOnTimeout(true, isClosed() ? 0 : waitMillis, TimeUnit.MILLISECONDS)
+        var _ = expired.completeOnTimeout(true, isClosed() ? 0 : waitMillis, TimeUnit.MILLISECONDS)
                 .thenRun(() -> timers.remove(expired));
     }
 

@@ -75,7 +75,7 @@ final class RemotePrefetches {
             CompletionStage<?> started = download.get();
             active++;
             downloads.put(position, new Download(State.IN_FLIGHT, null));
-            var unused = started.whenComplete((reply, thrown) -> onDownloaded(position, thrown));
+            var _ = started.whenComplete((reply, thrown) -> onDownloaded(position, thrown));
         }
         return is(position, State.CACHED);
     }

@@ -26,7 +26,7 @@ public record OutboundResponse<T>(T message, @Nullable FileSlice files, Runnable
 
     /** Runs the action when a client's stream ends or the client disconnects. */
     public static NotUsed onStreamEnd(CompletionStage<Done> done, Runnable action) {
-        CompletionStage<Done> unused = done.whenComplete((end, thrown) -> action.run());
+        CompletionStage<Done> _ = done.whenComplete((end, thrown) -> action.run());
         return NotUsed.getInstance();
     }
 

@@ -426,7 +426,7 @@ public final class ResponseMemoryPool {
                 }
             }
             CompletableFuture<Boolean> timer = new CompletableFuture<>();
-            var unused = result.whenComplete((reserved, thrown) -> timer.complete(false));
+            var _ = result.whenComplete((reserved, thrown) -> timer.complete(false));
             var unusedToo = timer.completeOnTimeout(true, timeoutMillis, TimeUnit.MILLISECONDS)
                     .thenAccept(expired -> {
                         if (expired && dequeue(waiter)) {

@@ -108,7 +108,7 @@ public final class StatusExchange {
 
     private void sample(ActorRef<StatusRequest> own, int brokers) {
         long timeMillis = System.currentTimeMillis();
-        var unused = collect(own, SAMPLE_SERVICE)
+        var _ = collect(own, SAMPLE_SERVICE)
                 .thenAccept(all -> history.add(
                         timeMillis,
                         brokers,

@@ -157,7 +157,7 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
                     .submit(records.getTopic(), this, services.executor())
                     .whenComplete((response, thrown) -> charge.close());
         } catch (RuntimeException refusedWait) {
-            var unused = validation.whenComplete((valid, thrown) -> charge.close());
+            var _ = validation.whenComplete((valid, thrown) -> charge.close());
             throw refusedWait;
         }
     }

@@ -101,7 +101,7 @@ final class TransactionNumbers {
             entry.lastSent = sent.handle((response, thrown) -> true);
         }
         if (needsLookup) {
-            var unused = ask(coordinator).whenComplete((number, thrown) -> {
+            var _ = ask(coordinator).whenComplete((number, thrown) -> {
                 if (thrown == null) {
                     fresh.number().complete(number);
                 } else {

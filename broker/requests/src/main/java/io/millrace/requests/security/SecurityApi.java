@@ -328,7 +328,7 @@ public final class SecurityApi {
     /** Authorizes and validates a request for {@link #alterQuota}, and changes nothing. */
     public void validateQuota(AlterQuotaRequest request, RequestContext context) {
         access.require(context, Operation.ALTER_CONFIGS, Resource.CLUSTER);
-        var unused = new SecurityChange.AlterEntityQuota(
+        var _ = new SecurityChange.AlterEntityQuota(
                 SecurityConversions.entity(request), SecurityConversions.limits(request));
     }
 
@@ -493,7 +493,7 @@ public final class SecurityApi {
     }
 
     private CompletionStage<Void> submit(SecurityChange change, String user, RequestContext context) {
-        var unused = metadata.get(); // fails if this broker is not ready
+        var _ = metadata.get(); // fails if this broker is not ready
         boolean isQuota = change instanceof SecurityChange.AlterEntityQuota;
         Operation operation = isQuota ? Operation.ALTER_CONFIGS : Operation.ALTER;
         return controller

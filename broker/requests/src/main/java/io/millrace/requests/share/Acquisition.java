@@ -347,7 +347,7 @@ final class Acquisition {
                 .build()));
         long deadline = backend.nowMillis().getAsLong()
                 + backend.timeouts().defaultTimeout().toMillis();
-        var unused = backend.coordinators(caller)
+        var _ = backend.coordinators(caller)
                 .settle(member.group(), member.memberId(), actions, /* kafka= */ false, Optional.empty(), deadline);
     }
 }

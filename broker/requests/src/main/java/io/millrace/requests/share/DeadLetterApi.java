@@ -103,7 +103,7 @@ public final class DeadLetterApi {
                         .thenApply(described -> described.getRedrivesOrDefault(lettersId, NOTHING_RESOLVED));
         return ofGroup.thenCompose(cursor -> {
             if (partition == null) {
-                var unused = backend.topics().topic(request.getTopic()); // a misspelled name must not look empty
+                var _ = backend.topics().topic(request.getTopic()); // a misspelled name must not look empty
                 return CompletableFuture.completedFuture(ListDeadLettersResponse.getDefaultInstance());
             }
             long from = Math.max(pageOffset, cursor.getResolvedOffset());

@@ -105,7 +105,7 @@ final class Poller {
                 ? Math.max(0, Math.min(remainingMillis(), LeaseManager.WAIT_MILLIS_MAX))
                 : LeaseManager.WAIT_MILLIS_MAX;
         long earlyUntilMillis = backend.nowMillis().getAsLong() + waitMillis / 2;
-        var unused = CompletableFuture.completedFuture(member)
+        var _ = CompletableFuture.completedFuture(member)
                 .thenCompose(it -> send(it, waitMillis, endOffsets))
                 .handle((deliveries, thrown) -> {
                     onAcquired(member, thrown == null ? deliveries : List.of(), thrown, earlyUntilMillis);
@@ -154,13 +154,11 @@ final class Poller {
             next.execute(() -> acquire(Map.of()));
         } else if (needsEndOffsets) {
             needsEndOffsets = false;
-            var unused = lookUpEndOffsets()
-                    .thenAcceptAsync(this::acquire, executor)
-                    .whenComplete((done, failure) -> {
-                        if (failure != null) {
-                            result.completeExceptionally(failure);
-                        }
-                    });
+            var _ = lookUpEndOffsets().thenAcceptAsync(this::acquire, executor).whenComplete((done, failure) -> {
+                if (failure != null) {
+                    result.completeExceptionally(failure);
+                }
+            });
         } else {
             result.complete(new PollResult(member, List.of()));
         }

@@ -40,6 +40,6 @@ public final class ReceiveApi {
 
     /** Fails all current and future streams with {@code BROKER_NOT_READY}. Their consumers keep their leases. */
     public void stop() {
-        var unused = streams.stop();
+        var _ = streams.stop();
     }
 }

@@ -452,7 +452,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
         }
 
         private <R> void send(Supplier<CompletionStage<R>> request, Consumer<R> onResult, Consumer<Throwable> onError) {
-            var unused = CompletableFuture.completedFuture(request)
+            var _ = CompletableFuture.completedFuture(request)
                     .thenCompose(Supplier::get)
                     .whenComplete((result, thrown) -> events.invoke(() -> {
                         if (thrown == null) {

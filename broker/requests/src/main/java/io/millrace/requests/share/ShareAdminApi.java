@@ -205,7 +205,7 @@ public final class ShareAdminApi {
         for (long id : group.getTopicIdsList()) {
             Optional<Resource> source = backend.topics().topicWithId(id).map(it -> Resource.topic(it.name()));
             if (source.isPresent() && !access.allows(caller, Operation.READ, source.get())) {
-                var unused = access.deny(caller, Operation.READ, source.get());
+                var _ = access.deny(caller, Operation.READ, source.get());
                 throw new SecurityError.NotAuthorized(
                                 Operation.READ.name(),
                                 Resource.Type.TOPIC.name(),

@@ -113,7 +113,7 @@ public final class StandbyApi {
                 "offsetGap",
                 request.getOffsetGap());
         return access.asSuperUser(caller, "change-role", details, () -> {
-            var unused = topics.metadata(); // fails if this broker is not ready
+            var _ = topics.metadata(); // fails if this broker is not ready
             ClusterRole next = parse(() -> StandbyConversions.fromProto(request));
             long millis = timeouts.timeoutMillis(caller);
             return controller

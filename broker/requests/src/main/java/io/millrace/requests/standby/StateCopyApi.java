@@ -187,7 +187,7 @@ public record StateCopyApi(
     private <T> CompletionStage<T> withLatestMetadata(
             RequestContext caller, Function<ClusterMetadata, CompletionStage<T>> operation) {
         backend.access().requireSuperUser(caller);
-        var unused = backend.topics().metadata(); // fails if this broker is not ready
+        var _ = backend.topics().metadata(); // fails if this broker is not ready
         return reader.read(backend.timeouts().timeoutMillis(caller)).thenComposeAsync(operation, backend.executor());
     }
 }

@@ -235,7 +235,7 @@ public final class TransactionApi {
                 String problem = "is " + millis + ", but must be at most " + PAUSE_MILLIS_MAX;
                 throw new RequestError.InvalidRequest("duration_millis", problem).asException();
             }
-            var unused = topics.metadata(); // fails if this broker is not ready
+            var _ = topics.metadata(); // fails if this broker is not ready
             return coordinators(context)
                     .pauseCommits((int) millis, deadline(context))
                     .thenApply(version -> PauseCommitsResponse.newBuilder()

@@ -16,7 +16,7 @@ class ReadWindowTest {
     private final List<CompletableFuture<Integer>> reads = new ArrayList<>();
 
     private void submit(ReadWindow window, int maxBytes) {
-        var unused = window.submit(
+        var _ = window.submit(
                 maxBytes,
                 granted -> {
                     limits.add(granted);

@@ -102,7 +102,7 @@ class ThrottledReadTest {
     @Test
     void queueDoesNotStartAllReadsAtOnce() {
         time.setRate(Principal.ANONYMOUS, RATE);
-        var unused = start(2);
+        var _ = start(2);
         batch = new CompletableFuture<>();
         List<CompletableFuture<Response>> responses = start(1_000);
 
@@ -128,7 +128,7 @@ class ThrottledReadTest {
     @Test
     void failedReadIsNotCharged() {
         time.setRate(Principal.ANONYMOUS, RATE);
-        var unused = start(2);
+        var _ = start(2);
         batch = CompletableFuture.failedFuture(new IllegalStateException("no leader"));
         List<CompletableFuture<Response>> responses = start(10);
 

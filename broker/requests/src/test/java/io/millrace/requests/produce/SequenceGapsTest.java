@@ -97,7 +97,7 @@ class SequenceGapsTest {
         RecordBatchBuilder batch = new RecordBatchBuilder(1_000).producer(7, (short) 0, 0);
         assertThat(batch.tryAppend(0, null, null, List.of())).isTrue();
         CompletableFuture<String> first = new CompletableFuture<>();
-        var unused = gaps.track(new NamedPartition("orders", 0), batch.build(), policy -> first);
+        var _ = gaps.track(new NamedPartition("orders", 0), batch.build(), policy -> first);
 
         reported(0, 0, 1, OVERLOADED);
         first.cancel(false);

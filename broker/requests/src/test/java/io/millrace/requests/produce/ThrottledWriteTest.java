@@ -77,7 +77,7 @@ class ThrottledWriteTest {
 
     @Test
     void requestThatOutwaitsALoweredQuotaIsNotWritten() {
-        var unused = List.of(produce(5_000), produce(5_000));
+        var _ = List.of(produce(5_000), produce(5_000));
         time.advance(1);
         CompletableFuture<ProduceResponse> response = produce(5_000);
 
@@ -92,7 +92,7 @@ class ThrottledWriteTest {
 
     @Test
     void requestOfAnEndedCallIsNotWritten() {
-        var unused = List.of(produce(5_000), produce(5_000));
+        var _ = List.of(produce(5_000), produce(5_000));
 
         context.close();
         time.advance(10_000);
@@ -105,14 +105,14 @@ class ThrottledWriteTest {
         outcome =
                 CompletableFuture.failedFuture(new RecordError.OutOfOrderSequence("orders", 0, 1, 5, 0).asException());
 
-        var unused = List.of(produce(5_000), produce(5_000), produce(5_000));
+        var _ = List.of(produce(5_000), produce(5_000), produce(5_000));
 
         assertThat(writeTimes).containsExactly(0L, 0L, 0L);
     }
 
     @Test
     void writeUnderANewQuotaDoesNotOvertakeTheQueueOfTheOldOne() {
-        var unused = List.of(produce(5_000), produce(5_000), produce(5_000));
+        var _ = List.of(produce(5_000), produce(5_000), produce(5_000));
 
         time.setRate(new QuotaEntity("User:ANONYMOUS", "app"), 1_000_000);
         var unusedLater = List.of(produce(5_000), produce(5_000));

@@ -40,7 +40,7 @@ class WriteContextTest {
     }
 
     private static void send(WriteContext writes, int bytes) {
-        var unused = writes.send(
+        var _ = writes.send(
                 new PartitionTarget("orders", 7, 0),
                 new PartitionRequest.Produce(Payload.wrap(new byte[bytes]), 1),
                 1_000,

@@ -42,7 +42,7 @@ final class AvroEncoder {
         for (Schema type : types) {
             for (Schema.Field field :
                     type.getType() == Schema.Type.RECORD ? type.getFields() : List.<Schema.Field>of()) {
-                boolean unused = hasValidDefault(field, budget);
+                var _ = hasValidDefault(field, budget);
             }
         }
     }

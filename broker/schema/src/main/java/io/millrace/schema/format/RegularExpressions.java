@@ -50,7 +50,7 @@ public final class RegularExpressions {
             return Optional.of("a case-insensitive pattern cannot contain \\x{...} or characters from U+1C80 on");
         }
         try {
-            Pattern unused = Pattern.compile(pattern);
+            var _ = Pattern.compile(pattern);
             return Optional.empty();
         } catch (PatternSyntaxException e) {
             return Optional.of(String.valueOf(e.getMessage()));

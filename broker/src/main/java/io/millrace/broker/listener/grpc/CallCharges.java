@@ -46,7 +46,7 @@ record CallCharges(RequestBudget requests, Capacity connectionState) {
         } catch (Exception e) {
             response = CompletableFuture.failedFuture(e);
         }
-        var unused = response.handle((result, thrown) -> Boolean.TRUE).runAfterBoth(callEnded, release);
+        var _ = response.handle((result, thrown) -> Boolean.TRUE).runAfterBoth(callEnded, release);
         return response;
     }
 

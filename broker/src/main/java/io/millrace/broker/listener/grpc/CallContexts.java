@@ -28,7 +28,7 @@ final class CallContexts {
     static HttpRequest attach(HttpRequest request, RequestContext caller, CompletionStage<Void> callEnded) {
         String call = Long.toString(LAST_CALL_ID.incrementAndGet());
         OPEN_CALLS.put(call, caller);
-        var unused = callEnded.thenRun(() -> OPEN_CALLS.remove(call));
+        var _ = callEnded.thenRun(() -> OPEN_CALLS.remove(call));
         return request.removeHeader(HEADER).addHeader(RawHeader.create(HEADER, call));
     }
 

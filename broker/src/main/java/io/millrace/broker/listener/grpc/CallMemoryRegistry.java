@@ -39,7 +39,7 @@ final class CallMemoryRegistry {
         String call = Long.toString(lastCallId.incrementAndGet());
         ResponseMemoryPool.Account account = memory.open(caller);
         accounts.put(call, new Entry(account, new ResponseBacklog(receiveMemory), files));
-        var unused = callEnded.thenRun(() -> {
+        var _ = callEnded.thenRun(() -> {
             accounts.remove(call);
             account.close();
         });

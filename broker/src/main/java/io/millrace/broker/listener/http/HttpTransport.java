@@ -63,7 +63,7 @@ record HttpTransport(
                 .toMat(Sink.ignore(), Keep.both())
                 .run(system);
         return listener.first().thenApply(binding -> {
-            var unused = listener.second()
+            var _ = listener.second()
                     .whenComplete((done, cause) -> new ComponentFailure("the HTTP listener", cause).escalate(system));
             return binding.localAddress();
         });
@@ -85,7 +85,7 @@ record HttpTransport(
                 .join(handlers.apply(killSwitch))
                 .run(system)
                 .exceptionally(failure -> Done.getInstance())
-                .whenComplete((done, unused) -> onClosed.accept(killSwitch));
+                .whenComplete((done, _) -> onClosed.accept(killSwitch));
     }
 
     private static BidiFlow<SslTlsOutbound, SslTlsOutbound, SessionBytes, SslTlsInbound, NotUsed> normalizing(

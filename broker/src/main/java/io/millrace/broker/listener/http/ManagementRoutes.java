@@ -50,10 +50,9 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
                             components.apis().schemas(), components.apis().clusterId())
                     .endpoints());
             return all;
-        })::get;
+        });
         this.allowsChanges = components.allowsChanges();
-        this.akkaClusterRoutes =
-                Suppliers.memoize(() -> ClusterHttpManagementRoutes.readOnly(Cluster.get(system)))::get;
+        this.akkaClusterRoutes = Suppliers.memoize(() -> ClusterHttpManagementRoutes.readOnly(Cluster.get(system)));
     }
 
     /** Returns the endpoints of the OpenAPI document. Confluent specifies those of the schema registry. */

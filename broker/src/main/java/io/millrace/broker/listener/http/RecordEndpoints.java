@@ -154,7 +154,7 @@ final class RecordEndpoints {
         // The stream never runs if the client has disconnected, so the future has its own timeout.
         var ended =
                 new CompletableFuture<Boolean>().completeOnTimeout(false, SEND_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
-        var unused = ended.thenRun(onEnd);
+        var _ = ended.thenRun(onEnd);
         Source<ByteString, NotUsed> chunks = Source.range(0, json.length - 1, CHUNK_BYTES)
                 .map(start -> ByteString.fromArray(json, start, Math.min(CHUNK_BYTES, json.length - start)))
                 .completionTimeout(SEND_TIMEOUT)

@@ -225,7 +225,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
                 retryScheduled = false;
                 proceed();
             };
-            var unused = channel.eventLoop().schedule(retry, retryMillis, TimeUnit.MILLISECONDS);
+            var _ = channel.eventLoop().schedule(retry, retryMillis, TimeUnit.MILLISECONDS);
             retryMillis = Math.min(2 * retryMillis, RETRY_MILLIS_MAX);
         }
     }
@@ -245,7 +245,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
     private void authenticateWithoutSasl() {
         if (!authenticating) {
             authenticating = true;
-            var unused = authenticator.authenticateWithoutSasl().thenRunAsync(this::proceed, channel.eventLoop());
+            var _ = authenticator.authenticateWithoutSasl().thenRunAsync(this::proceed, channel.eventLoop());
         }
     }
 
@@ -273,7 +273,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
                 throttled = false;
                 proceed();
             };
-            var unused = channel.eventLoop().schedule(resume, millis, TimeUnit.MILLISECONDS);
+            var _ = channel.eventLoop().schedule(resume, millis, TimeUnit.MILLISECONDS);
         }
     }
 
@@ -320,7 +320,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
             stopping = true;
             InFlight oldest = inFlight.peek();
             if (oldest == null || LONG_POLLS.contains(oldest.key())) {
-                var unused = channel.close();
+                var _ = channel.close();
             } else {
                 proceed();
             }
@@ -346,7 +346,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
         if (cause instanceof FrameRejectedException rejected) {
             connection.close(CloseCause.of(rejected), String.valueOf(rejected.getMessage()));
         } else if (cause instanceof IOException) {
-            var unused = context.close(); // The client has reset the connection.
+            var _ = context.close(); // The client has reset the connection.
         } else {
             dispatcher.onUnexpected(cause);
         }

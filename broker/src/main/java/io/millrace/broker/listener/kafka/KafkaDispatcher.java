@@ -205,7 +205,7 @@ final class KafkaDispatcher {
 
     private void dispatch(ByteBuffer frame, RequestBudget.Charge charge, ResponseSequencer.Slot slot) {
         if (authenticator.expectsRawToken()) {
-            var unused = authenticator.onRawToken(frame).whenComplete((token, thrown) -> {
+            var _ = authenticator.onRawToken(frame).whenComplete((token, thrown) -> {
                 if (thrown != null) {
                     failed = true; // The authenticator closes the connection.
                 }
@@ -331,7 +331,7 @@ final class KafkaDispatcher {
         } catch (RuntimeException e) {
             result = CompletableFuture.failedFuture(e);
         }
-        var unused = result.whenComplete((response, thrown) -> {
+        var _ = result.whenComplete((response, thrown) -> {
             // Every path must complete the slot. Otherwise the request would never release its memory.
             ResponseEncoder.Encoded encoded = null;
             try {

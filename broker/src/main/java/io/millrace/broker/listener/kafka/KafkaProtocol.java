@@ -53,7 +53,7 @@ public final class KafkaProtocol implements ClientProtocol {
                 live.get().clientListener().kafkaReceiveBufferBytes(),
                 live.get().clientListener().connectionBytesMax() / CONNECTION_BYTES_DIVISOR,
                 Math.min(live.get().requestBytesMax(), RecordLimits.ORDINARY_REQUEST_BYTES_MAX),
-                live.get().kafkaProduceBytesMax()))::get;
+                live.get().kafkaProduceBytesMax()));
         meters.kafkaApi("ApiVersions"); // The other series appear with their first request.
     }
 

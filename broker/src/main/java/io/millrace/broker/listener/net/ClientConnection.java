@@ -185,7 +185,7 @@ public final class ClientConnection {
             ConnectionQuota.Lease lease = quota.open(
                     () -> close(CloseCause.QUOTA_LOWERED, "its principal has more connections than its quota allows"));
             quotaLease = lease;
-            var unused = channel.closeFuture().addListener(closed -> lease.close());
+            var _ = channel.closeFuture().addListener(closed -> lease.close());
         }
         quotaLease.admit(principal);
         registry.assign(this, principal);
@@ -233,7 +233,7 @@ public final class ClientConnection {
             if (tlsSession != null
                     || channel.pipeline().get(SslHandler.class) == null
                     || cause == CloseCause.TLS_ERROR) {
-                var unused = channel.close();
+                var _ = channel.close();
             }
             ChannelHandlerContext first = channel.pipeline().firstContext();
             if (first != null) {
@@ -248,12 +248,12 @@ public final class ClientConnection {
         if (ssl == null) {
             shutdownSocketOutput();
         } else {
-            var unused = ssl.closeOutbound().addListener(notified -> shutdownSocketOutput());
+            var _ = ssl.closeOutbound().addListener(notified -> shutdownSocketOutput());
         }
     }
 
     private void shutdownSocketOutput() {
-        var unused = channel instanceof DuplexChannel duplex ? duplex.shutdownOutput() : channel.close();
+        var _ = channel instanceof DuplexChannel duplex ? duplex.shutdownOutput() : channel.close();
     }
 
     /** Counts and logs the first reason for closing the connection, without closing it. */
@@ -284,7 +284,7 @@ public final class ClientConnection {
 
     void start() {
         schedule((refusal == null ? limits.receiveTimeout() : REFUSAL_TIME).toNanos());
-        var unused = channel.closeFuture().addListener(closed -> cancelTimer());
+        var _ = channel.closeFuture().addListener(closed -> cancelTimer());
     }
 
     private void onTimer() {

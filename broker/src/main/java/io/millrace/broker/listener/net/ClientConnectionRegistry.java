@@ -164,9 +164,9 @@ public final class ClientConnectionRegistry {
                         .orElse(0);
         Optional<Refusal> refusal = admit(connection);
         if (refusal.isEmpty()) {
-            var unused = channel.closeFuture().addListener(closed -> remove(connection));
+            var _ = channel.closeFuture().addListener(closed -> remove(connection));
         } else if (refusals.tryAcquire()) {
-            var unused = channel.closeFuture().addListener(closed -> refusals.release());
+            var _ = channel.closeFuture().addListener(closed -> refusals.release());
             connection.refuse(refusal.get());
         } else {
             connection.close(refusal.get().cause(), refusal.get().reason());
@@ -182,7 +182,7 @@ public final class ClientConnectionRegistry {
             resize(connection, ClientConnection.HEAP_BYTES + tlsBytes + protocol.connectionBytes());
             AtomicInteger count = countOf(protocol.name());
             count.incrementAndGet();
-            var unused = channel.closeFuture().addListener(closed -> count.decrementAndGet());
+            var _ = channel.closeFuture().addListener(closed -> count.decrementAndGet());
         }));
     }
 

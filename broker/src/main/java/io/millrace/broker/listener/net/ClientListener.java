@@ -81,7 +81,7 @@ public final class ClientListener implements Closeable {
                 .bind(address.host(), address.port());
         serverChannels.add(binding.channel());
         CompletableFuture<Void> bound = new CompletableFuture<>();
-        var unused = binding.addListener(done -> {
+        var _ = binding.addListener(done -> {
             if (done.isSuccess()) {
                 bound.complete(null);
             } else {
@@ -104,7 +104,7 @@ public final class ClientListener implements Closeable {
             protected void initChannel(SocketChannel channel) {
                 InetSocketAddress remoteAddress = channel.remoteAddress();
                 if (remoteAddress == null) { // the client has already disconnected
-                    var unused = channel.close();
+                    var _ = channel.close();
                     return;
                 }
                 EventLoops.configure(channel);
@@ -122,7 +122,7 @@ public final class ClientListener implements Closeable {
         if (drained == null) {
             for (Channel port : serverChannels) {
                 if (port.isOpen()) {
-                    var unused = port.close();
+                    var _ = port.close();
                 }
             }
             drained = CompletableFuture.allOf(protocols.stream()
@@ -138,7 +138,7 @@ public final class ClientListener implements Closeable {
                 .completeOnTimeout(null, timeout.toMillis(), TimeUnit.MILLISECONDS)
                 .thenCompose(done -> {
                     CompletableFuture<Void> closed = new CompletableFuture<>();
-                    var unused = loops.shutdownGracefully(0, CLOSE_TIMEOUT_SECONDS, TimeUnit.SECONDS)
+                    var _ = loops.shutdownGracefully(0, CLOSE_TIMEOUT_SECONDS, TimeUnit.SECONDS)
                             .addListener(terminated -> closed.complete(null));
                     return closed;
                 });

@@ -76,7 +76,7 @@ public final class ConnectionAuthenticator {
             while (!attemptInProgress && !waiting.isEmpty()) {
                 String authorization = waiting.values().iterator().next();
                 attemptInProgress = true;
-                var unused = connection
+                var _ = connection
                         .authenticate(authenticator, authorization)
                         .whenComplete((session, thrown) ->
                                 EventLoops.run(loop, () -> finishAttempt(authorization, session, thrown)));

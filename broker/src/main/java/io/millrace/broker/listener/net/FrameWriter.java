@@ -141,7 +141,7 @@ public final class FrameWriter {
 
     private void onChunkWritten(ChannelFuture write) {
         if (!write.isSuccess()) {
-            var unused = channel.close();
+            var _ = channel.close();
         } else if (responsesInChunk > 0 && channel.isOpen()) {
             for (int i = 0; i < responsesInChunk; i++) {
                 queue.remove().release();
@@ -153,7 +153,7 @@ public final class FrameWriter {
     private void awaitSocket(ChannelFuture write) {
         blocked = true;
         startStallTimer();
-        var unused = write.addListener(done -> {
+        var _ = write.addListener(done -> {
             blocked = false;
             stopWaiting();
             onChunkWritten(write);

@@ -15,7 +15,7 @@ public final class OpenConnections {
     /** Adds a connection until it closes. The action must be thread-safe and idempotent. */
     public void add(Channel channel, Runnable stop) {
         stopActions.put(channel, stop);
-        var unused = channel.closeFuture().addListener(closed -> {
+        var _ = channel.closeFuture().addListener(closed -> {
             stopActions.remove(channel);
             completeIfDrained();
         });

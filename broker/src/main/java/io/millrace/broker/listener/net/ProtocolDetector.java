@@ -73,10 +73,10 @@ final class ProtocolDetector extends ChannelInboundHandlerAdapter {
     private void reject(ChannelHandlerContext context) {
         if (HTTP1_PREFIXES.contains(prefix.toString(US_ASCII))) {
             // The socket's send buffer is empty, so the response is written before the connection is closed.
-            var unused = context.writeAndFlush(Unpooled.copiedBuffer(HTTP1_RESPONSE, US_ASCII));
+            var _ = context.writeAndFlush(Unpooled.copiedBuffer(HTTP1_RESPONSE, US_ASCII));
             connection.close(CloseCause.UNKNOWN_PROTOCOL, "it sent HTTP/1, which is served on millrace.http.port");
         } else if (isTlsHandshake() && connection.tlsSession().isEmpty()) {
-            var unused = context.writeAndFlush(Unpooled.copiedBuffer(TLS_RESPONSE, US_ASCII));
+            var _ = context.writeAndFlush(Unpooled.copiedBuffer(TLS_RESPONSE, US_ASCII));
             connection.close(
                     CloseCause.TLS_MISMATCH,
                     "it started a TLS handshake, but the port has no TLS (" + connection.securitySetting()
@@ -95,6 +95,6 @@ final class ProtocolDetector extends ChannelInboundHandlerAdapter {
     /** Handles an I/O error, such as a connection reset by a port scanner or a TCP health check. */
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-        var unused = context.close();
+        var _ = context.close();
     }
 }

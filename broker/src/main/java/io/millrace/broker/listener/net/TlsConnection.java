@@ -87,7 +87,7 @@ final class TlsConnection extends ChannelInboundHandlerAdapter {
         Throwable cause = thrown instanceof DecoderException && thrown.getCause() != null ? thrown.getCause() : thrown;
         if (cause instanceof SSLException failure) {
             connection.recordClose(CloseCause.TLS_ERROR, "TLS failed: " + describe(failure));
-            var unused = context.close();
+            var _ = context.close();
         } else {
             context.fireExceptionCaught(thrown);
         }

@@ -78,12 +78,12 @@ final class TlsRecordDecoder extends ChannelDuplexHandler {
     @Override
     public void write(ChannelHandlerContext context, Object message, ChannelPromise promise) {
         if (!reading) {
-            var unused = context.write(message, promise);
+            var _ = context.write(message, promise);
             return;
         }
         replied = true;
         unsentReplies++;
-        var unused = context.write(message, promise.unvoid()).addListener(done -> unsentReplies--);
+        var _ = context.write(message, promise.unvoid()).addListener(done -> unsentReplies--);
         if (unsentReplies == UNSENT_REPLIES_MAX) {
             // Later, because SslHandler is in the middle of a write.
             EventLoops.submit(
@@ -97,7 +97,7 @@ final class TlsRecordDecoder extends ChannelDuplexHandler {
         started = in.getByte(in.readerIndex()) == HANDSHAKE_RECORD;
         if (!started) {
             // The socket's send buffer is empty, so the alert is written before the connection is closed.
-            var unused = context.writeAndFlush(Unpooled.wrappedBuffer(ALERT));
+            var _ = context.writeAndFlush(Unpooled.wrappedBuffer(ALERT));
             connection.close(
                     CloseCause.TLS_MISMATCH,
                     "it sent plaintext, but the port requires TLS (" + connection.securitySetting()

@@ -137,7 +137,7 @@ final class SendActions {
 
         void start() {
             byDestination.forEach((destination, records) -> {
-                var unused = CompletableFuture.completedFuture(records)
+                var _ = CompletableFuture.completedFuture(records)
                         .thenCompose(all -> destination == SCHEDULER ? schedule(all) : produce(destination, all))
                         .exceptionally(thrown -> {
                             records.forEach(pending -> pending.stored().completeExceptionally(thrown));

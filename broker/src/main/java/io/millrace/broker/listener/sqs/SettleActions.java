@@ -146,7 +146,7 @@ final class SettleActions {
 
         void start() {
             byMember.forEach((memberId, pending) -> {
-                var unused = CompletableFuture.completedFuture(pending.stream()
+                var _ = CompletableFuture.completedFuture(pending.stream()
                                 .map(PendingSettlement::settlement)
                                 .toList())
                         .thenCompose(all -> shares.settlePolled(queue.name(), memberId.toString(), all, call.caller()))

@@ -46,7 +46,7 @@ public final class SqsEndpoint {
         this.meters = meters;
         this.apis = apis;
         this.allowsChanges = allowsChanges;
-        this.actions = Suppliers.<Map<String, SqsAction<?>>>memoize(() -> SqsActions.byName(apis))::get;
+        this.actions = Suppliers.<Map<String, SqsAction<?>>>memoize(() -> SqsActions.byName(apis));
     }
 
     /** Returns whether a request is meant for this endpoint. Its path does not matter. */

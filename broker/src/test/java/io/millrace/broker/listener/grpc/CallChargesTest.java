@@ -56,7 +56,7 @@ class CallChargesTest {
                 .descriptor()
                 .findServiceByName("GroupService")
                 .findMethodByName(name);
-        var unused = charges.track(method, request, Owner.ofAccount(principal), ended, () -> response);
+        var _ = charges.track(method, request, Owner.ofAccount(principal), ended, () -> response);
     }
 
     private static HttpRequest heartbeat(int topics) {

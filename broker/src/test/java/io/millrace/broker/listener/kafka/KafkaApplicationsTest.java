@@ -236,7 +236,7 @@ class KafkaApplicationsTest {
                 new KafkaProducer<>(properties("linger.ms", "60000"), new StringSerializer(), new StringSerializer())) {
             for (String topic : topics) {
                 IntStream.range(0, records).forEach(i -> {
-                    var unused = producer.send(new ProducerRecord<>(topic, "v" + i));
+                    var _ = producer.send(new ProducerRecord<>(topic, "v" + i));
                 });
             }
         }

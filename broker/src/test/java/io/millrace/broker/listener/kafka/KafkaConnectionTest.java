@@ -69,7 +69,7 @@ class KafkaConnectionTest {
 
     @AfterEach
     void nothingLeaks() {
-        var unused = client.close();
+        var _ = client.close();
         server.run(client);
         server.calls.forEach(EmbeddedKafkaServer.Call::succeed);
         server.run(client);
@@ -187,7 +187,7 @@ class KafkaConnectionTest {
     @Test
     void requestStaysChargedAfterADisconnectUntilItsHandlerCompletes() {
         send(encode(metadata(10_000), 1, 1));
-        var unused = client.close();
+        var _ = client.close();
         server.run(client);
         assertThat(chargedBytes()).isGreaterThan(1_000_000);
 
@@ -320,7 +320,7 @@ class KafkaConnectionTest {
     void produceThatHasArrivedIsHandledAfterADisconnect() {
         send(encode(produce(0, 1), 9, 1));
         client.send(encode(produce(0, 1), 9, 2));
-        var unused = client.close();
+        var _ = client.close();
         server.run(client);
 
         assertThat(server.calls).hasSize(2);
@@ -330,7 +330,7 @@ class KafkaConnectionTest {
     void onlyOneQueuedProduceThatNeedsAResponseIsHandledAfterADisconnect() {
         send(encode(produce(-1, 1), 9, 1));
         client.send(encode(produce(-1, 1), 9, 2), encode(produce(-1, 1), 9, 3));
-        var unused = client.close();
+        var _ = client.close();
         server.run(client);
         assertThat(server.calls).hasSize(2);
     }

@@ -228,7 +228,7 @@ class ClientTlsTest implements ClientProtocol {
         EmbeddedChannel client = client("TLSv1.2", Optional.empty());
         exchange(client, server);
 
-        var unused = client.pipeline().get(SslHandler.class).renegotiate();
+        var _ = client.pipeline().get(SslHandler.class).renegotiate();
         exchange(client, server);
 
         assertClosed(server, CloseCause.TLS_ERROR);
@@ -263,7 +263,7 @@ class ClientTlsTest implements ClientProtocol {
         SSLEngine engine = server.pipeline().get(SslHandler.class).engine();
         server.writeInbound(drain(client(TLS_13, Optional.empty())));
 
-        var unused = server.pipeline().firstContext().close();
+        var _ = server.pipeline().firstContext().close();
         server.runPendingTasks();
         tasks.get(0).run();
 

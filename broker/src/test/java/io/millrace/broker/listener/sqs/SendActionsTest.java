@@ -64,7 +64,7 @@ class SendActionsTest extends SqsTestBase {
 
     private static String newFifoQueue(int partitions, Map<String, String> settings) {
         String name = "queue-" + TOPICS.incrementAndGet() + ".fifo";
-        var unused = admin.createTopic(CreateTopicRequest.newBuilder()
+        var _ = admin.createTopic(CreateTopicRequest.newBuilder()
                 .setName(name)
                 .setPartitions(partitions)
                 .setReplicationFactor(1)

@@ -53,7 +53,7 @@ class SqsSecurityTest {
         var channel = broker.newChannel(
                 Optional.of(TestBroker.basic(TestBroker.ADMIN, TestBroker.ADMIN_PASSWORD)), Optional.empty());
         for (String topic : List.of("open", "visible", "secret")) {
-            var unused = AdminServiceGrpc.newBlockingStub(channel)
+            var _ = AdminServiceGrpc.newBlockingStub(channel)
                     .createTopic(CreateTopicRequest.newBuilder()
                             .setName(topic)
                             .setPartitions(1)
@@ -163,7 +163,7 @@ class SqsSecurityTest {
             for (var missing : List.of(onGroup, allow(AclBinding.Operation.READ, "visible"))) {
                 assertFails("AccessDenied", () -> receiveHandle(alice));
                 assertFails("AccessDenied", delete::run);
-                var unused = security.createAcls(
+                var _ = security.createAcls(
                         CreateAclsRequest.newBuilder().addAcls(missing).build());
             }
 
@@ -184,7 +184,7 @@ class SqsSecurityTest {
 
     @Test
     void administrationOfAQueueNeedsEachDocumentedRightAndIsAudited() throws IOException {
-        var unused = security.createUser(CreateUserRequest.newBuilder()
+        var _ = security.createUser(CreateUserRequest.newBuilder()
                 .setName("bob")
                 .setPassword(PASSWORD)
                 .build());
@@ -238,7 +238,7 @@ class SqsSecurityTest {
 
     private static void grantToBob(String right) {
         String[] words = right.split(" ", 2);
-        var unused = security.createAcls(CreateAclsRequest.newBuilder()
+        var _ = security.createAcls(CreateAclsRequest.newBuilder()
                 .addAcls(allow(AclBinding.Operation.valueOf(words[1]), "jobs")
                         .setPrincipal("User:bob")
                         .setResourceType(AclBinding.ResourceType.valueOf(words[0])))

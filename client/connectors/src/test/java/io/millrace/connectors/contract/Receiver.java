@@ -138,7 +138,7 @@ enum Receiver {
                         .onFailure((failed, error) -> ended.completeExceptionally(error))
                         .build();
                 for (String name : names) {
-                    var unused = bus.subscribe(name, Event.class, event -> handler.accept(event.number()));
+                    var _ = bus.subscribe(name, Event.class, event -> handler.accept(event.number()));
                 }
                 yield new Running(ended, bus::close);
             }
@@ -147,7 +147,7 @@ enum Receiver {
                 yield new Running(
                         async(() -> processor.run((records, transaction) -> records.forEach(record -> {
                             handler.accept(number(record.value()));
-                            var unused = transaction.send(output);
+                            var _ = transaction.send(output);
                         }))),
                         processor::close);
             }

@@ -39,7 +39,7 @@ public final class LogReader {
         this.client = client;
         this.isSuperUser = Suppliers.memoize(
                 () -> client.call(SecurityServiceGrpc.getGetIdentityMethod(), GetIdentityRequest.getDefaultInstance())
-                        .getSuperUser())::get;
+                        .getSuperUser());
     }
 
     /** Visits the committed records of a range that retention has not deleted. */

@@ -260,7 +260,7 @@ public final class Replay {
             }
             if (verdict == Verdict.MISSING && !options.dryRun()) {
                 Long timestamp = record.timestampMillis() < 0 ? null : record.timestampMillis();
-                var unused = producer.send(new ProducerRecord(
+                var _ = producer.send(new ProducerRecord(
                                 partition.topic(),
                                 partition.partition(),
                                 record.key(),

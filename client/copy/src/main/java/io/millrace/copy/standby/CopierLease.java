@@ -37,7 +37,7 @@ final class CopierLease implements AutoCloseable {
         this.listener = listener;
         standby.changeRole(next);
         this.standby = standby;
-        var unused = reporter.scheduleWithFixedDelay(this::sendReport, 0, 1, TimeUnit.SECONDS);
+        var _ = reporter.scheduleWithFixedDelay(this::sendReport, 0, 1, TimeUnit.SECONDS);
     }
 
     /** Reports a new checkpoint at once, so that the brokers do not overestimate its age. */

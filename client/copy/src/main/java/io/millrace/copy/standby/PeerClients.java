@@ -90,7 +90,7 @@ public final class PeerClients {
         }
         MillraceClient client = builder.build();
         try {
-            var unused = new StandbyClient(client).status();
+            var _ = new StandbyClient(client).status();
             return client;
         } catch (RuntimeException e) {
             client.close();

@@ -189,7 +189,7 @@ final class ConsumerCoordinator {
 
     /** Drops manually assigned partitions that the application no longer reads. */
     void drop(Set<TopicPartition> dropped) {
-        var unused = commitFinal(dropped);
+        var _ = commitFinal(dropped);
         dropped.forEach(this::forget);
     }
 
@@ -249,7 +249,7 @@ final class ConsumerCoordinator {
 
     private void revoke(Set<TopicPartition> revoked) {
         LOG.info("Releasing {} in group {}", revoked, member.settings().groupId());
-        var unused = commitFinal(revoked);
+        var _ = commitFinal(revoked);
         try {
             member.listener().onPartitionsRevoked(revoked);
         } finally {
@@ -292,7 +292,7 @@ final class ConsumerCoordinator {
     /** Stops reading, commits the handled offsets if auto-commit is enabled, and leaves the group. */
     void leave(Set<TopicPartition> assigned, CloseDeadline deadline) {
         if (!subscribed) {
-            var unused = commitFinal(assigned);
+            var _ = commitFinal(assigned);
             await(pendingCommits(), deadline.limit(member.commitTimeout()));
             return;
         }
@@ -315,7 +315,7 @@ final class ConsumerCoordinator {
 
     /** Leaves the group in the background, without a commit or a call of the listener. Any thread may call it. */
     void abandon() {
-        var unused = member.leave();
+        var _ = member.leave();
     }
 
     /**

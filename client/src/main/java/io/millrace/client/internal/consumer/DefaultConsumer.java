@@ -438,7 +438,7 @@ public final class DefaultConsumer implements Consumer {
     public void commitAsync(Map<TopicPartition, OffsetAndMetadata> offsets, CommitCallback callback) {
         Map<TopicPartition, OffsetAndMetadata> copy = Map.copyOf(offsets);
         // Use another thread: later commits may wait for this completion, and the callback may wait for them.
-        var unused = requireGroup()
+        var _ = requireGroup()
                 .commit(copy)
                 .whenCompleteAsync(
                         (done, thrown) -> callback.onComplete(copy, thrown == null ? null : Futures.unwrap(thrown)),

@@ -324,7 +324,7 @@ final class GroupMember {
                         settings.groupId(),
                         settings.maxPollInterval().toMillis());
                 loseMembership();
-                var unused = requests.leave(member.memberId(), false);
+                var _ = requests.leave(member.memberId(), false);
                 return;
             }
             sequence = ++heartbeatSequence;

@@ -52,7 +52,7 @@ final class BrokerMonitor {
     void watch(HostPort address, boolean idempotent, CompletableFuture<?> result) {
         Attempt attempt = new Attempt(address, idempotent, timers.nanoTime(), result);
         attempts.add(attempt);
-        var unused = result.whenComplete((value, thrown) -> attempts.remove(attempt));
+        var _ = result.whenComplete((value, thrown) -> attempts.remove(attempt));
         scheduleCheck();
     }
 

@@ -57,7 +57,7 @@ public final class ClientSockets implements AutoCloseable {
     /** Ends the threads in the background. Shut the channels down first. */
     @Override
     public void close() {
-        var unused = threads.shutdownGracefully(QUIET_MILLIS, CLOSE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        var _ = threads.shutdownGracefully(QUIET_MILLIS, CLOSE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     /** A handler that allows large frames once gRPC has added its HTTP/2 codec, and then removes itself. */
@@ -71,7 +71,7 @@ public final class ClientSockets implements AutoCloseable {
             }
             Http2ConnectionHandler codec = (Http2ConnectionHandler) http2.handler();
             codec.setCumulator(ByteToMessageDecoder.COMPOSITE_CUMULATOR); // joins the reads of a frame without copying
-            var unused = codec.encoder()
+            var _ = codec.encoder()
                     .writeSettings(http2, new Http2Settings().maxFrameSize(FRAME_BYTES_MAX), http2.newPromise());
             http2.flush();
             context.pipeline().remove(this);

@@ -77,7 +77,7 @@ public final class MetadataCache {
 
     /** Refreshes the topic in the background if it is missing or expired. */
     public void keepFresh(String name) {
-        var unused = topic(name);
+        var _ = topic(name);
     }
 
     /** Returns metadata that has not expired, and refreshes it first if necessary. Fails like {@link #topic}. */

@@ -165,7 +165,7 @@ public final class DefaultProducer implements Producer {
                         : new SendResult.Failed(Futures.unwrap(thrown))))
                 .toList();
         CompletableFuture<List<SendResult>> all = new ProducerFuture<>(this);
-        var unused = CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
+        var _ = CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
                 .thenRun(() -> all.complete(
                         results.stream().map(CompletableFuture::join).toList()));
         return all;

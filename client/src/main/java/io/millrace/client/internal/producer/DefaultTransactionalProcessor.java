@@ -146,7 +146,7 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
                 if (step.isReady()) {
                     process(consumer.poll(POLL_TIMEOUT, sizer.records()), step);
                 } else {
-                    var unused = consumer.poll(POLL_TIMEOUT, 0); // keeps the membership
+                    var _ = consumer.poll(POLL_TIMEOUT, 0); // keeps the membership
                 }
             }
         } finally {

@@ -529,11 +529,11 @@ final class PartitionAccumulator {
                 },
                 failure -> {
                     if (notYetCreated.test(failure)) {
-                        var unused = creationWait.backOff().thenRun(() -> resend(batchSend, failure, notYetCreated));
+                        var _ = creationWait.backOff().thenRun(() -> resend(batchSend, failure, notYetCreated));
                     } else if (failure.errorCode() == ErrorCode.COMPRESSION_NOT_ALLOWED
                             || failure.errorCode() == ErrorCode.UNKNOWN_PARTITION) {
                         // Refresh the metadata first, so that the next send knows the codecs and the partitions.
-                        var unused = caller.metadata()
+                        var _ = caller.metadata()
                                 .refresh(topic)
                                 .whenComplete(
                                         (metadata, thrown) -> finishSend(() -> window.failed(batchSend, failure)));

@@ -110,7 +110,7 @@ final class TransactionWrites {
                 .setPartition(partition.partition())
                 .setOffset(offset.offset())
                 .setMetadata(offset.metadata()));
-        offsetsInFlight = write(unused -> {
+        offsetsInFlight = write(_ -> {
             if (offsetsInFlight) {
                 throw new MillraceException(
                         ErrorCode.NO_RESPONSE,

@@ -164,12 +164,12 @@ public final class DefaultQueueConsumer implements QueueConsumer {
 
     /** Runs the action once this consumer has started to close. Its handlers may still be running. */
     public void whenClosing(Runnable action) {
-        var unused = closing.thenRun(action);
+        var _ = closing.thenRun(action);
     }
 
     /** Runs the action once this consumer is closed. */
     public void whenClosed(Runnable action) {
-        var unused = closed.thenRun(action);
+        var _ = closed.thenRun(action);
     }
 
     @Override
@@ -196,7 +196,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
     public CompletableFuture<List<QueueMessage>> receiveAsync(int messagesMax) {
         var onReceived = clientSettings.tracing().startReceive(group);
         CompletableFuture<List<QueueMessage>> result = request(messagesMax);
-        var unused = result.thenAccept(messages -> {
+        var _ = result.thenAccept(messages -> {
             if (!messages.isEmpty()) {
                 onReceived.accept(messages.stream().map(QueueMessage::record).toList());
             }
@@ -332,7 +332,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
             if (handlers == null) {
                 leave();
             } else {
-                var unused = handlers.stopped().thenRun(this::leave);
+                var _ = handlers.stopped().thenRun(this::leave);
                 scheduleFlush();
             }
         }

@@ -186,9 +186,9 @@ final class Delivery implements QueueMessage {
             consumer.leaseFailures.warn("Releasing {}: {}", this, reason);
             markLost(leaseError("was " + reason));
             // A message that was only prefetched has not failed.
-            var unused = submit(action(received ? Action.RELEASE : Action.RETURN, reason));
+            var _ = submit(action(received ? Action.RELEASE : Action.RETURN, reason));
         } else if (isHeld() && nowNanos - leasedAtNanos >= leaseNanos / RENEWALS_PER_LEASE) {
-            var unused = renewLease();
+            var _ = renewLease();
         }
     }
 
@@ -230,7 +230,7 @@ final class Delivery implements QueueMessage {
             handlerThread = null;
             Thread.interrupted(); // An interrupt for this message must not reach the next one.
             if (isHeld()) {
-                var unused = settle(outcome);
+                var _ = settle(outcome);
             }
             return next.get();
         }

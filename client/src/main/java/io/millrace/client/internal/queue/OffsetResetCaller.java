@@ -46,14 +46,12 @@ public record OffsetResetCaller(Function<ResetOffsetsRequest, ResetOffsetsRespon
                 .setGroup(group)
                 .addAllPartitions(selected)
                 .setDryRun(dryRun);
-        if (target instanceof OffsetReset.Target.Offset offset) {
-            request.setOffset(offset.offset());
-        } else if (target instanceof OffsetReset.Target.Time time) {
-            request.setTimestampMillis(time.time().toEpochMilli());
-        } else if (target == OffsetReset.Target.End.LATEST) {
-            request.setLatest(true);
-        } else {
-            request.setEarliest(true);
+        switch (target) {
+            case OffsetReset.Target.Offset offset -> request.setOffset(offset.offset());
+            case OffsetReset.Target.Time time ->
+                request.setTimestampMillis(time.time().toEpochMilli());
+            case OffsetReset.Target.End.LATEST -> request.setLatest(true);
+            default -> request.setEarliest(true);
         }
         return call.apply(request.build()).getOffsetsList().stream()
                 .map(reset -> new OffsetReset(

@@ -85,7 +85,7 @@ final class QueueConnection {
         Set<String> topics = Set.copyOf(subscription.getTopicsList());
         return (memberId, onResponse) -> {
             // The metadata names the other brokers, which are needed if the bootstrap broker fails.
-            var unused = caller.metadata().refresh(subscription.getTopics(0));
+            var _ = caller.metadata().refresh(subscription.getTopics(0));
             missingTopics.check(topics);
             Consumer<ReceiveResponse> responses = onResponse.andThen(response -> missingTopics.check(topics));
             RetryingCaller.Exchange<ReceiveRequest, SessionStream<ReceiveRequest, ReceiveResponse>> open =

@@ -216,7 +216,7 @@ final class DefaultHalfMessageProducer implements HalfMessageProducer {
         }
         Decision decision = runChecker(message, message.record().get());
         // An interrupt that the checker has left behind would fail the next call.
-        boolean unused = Thread.interrupted();
+        var _ = Thread.interrupted();
         synchronized (this) {
             if (state == State.ABANDONED) {
                 return;

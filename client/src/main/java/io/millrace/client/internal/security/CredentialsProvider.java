@@ -131,7 +131,7 @@ public final class CredentialsProvider extends CallCredentials implements Client
     /** gRPC calls this once the connection is ready, possibly on an I/O thread. */
     @Override
     public void applyRequestMetadata(RequestInfo request, Executor callExecutor, MetadataApplier applier) {
-        var unused = authorization().whenComplete((value, thrown) -> {
+        var _ = authorization().whenComplete((value, thrown) -> {
             if (thrown == null) {
                 Metadata headers = new Metadata();
                 headers.put(HEADER, value);

@@ -30,7 +30,7 @@ class ClientSocketsTest {
                 MillraceClient client = MillraceClient.builder()
                         .bootstrap("127.0.0.1:" + port.getLocalPort())
                         .build()) {
-            var unused = client.reader("orders", 0).fetch(0);
+            var _ = client.reader("orders", 0).fetch(0);
             try (Socket socket = port.accept()) {
                 socket.getOutputStream().write(new byte[] {0, 0, 0, SETTINGS, 0, 0, 0, 0, 0});
                 assertThat(announcedFrameBytes(new DataInputStream(socket.getInputStream())))

@@ -105,7 +105,7 @@ class DefaultQueueConsumerTest {
         var first = queue.receiveAsync(1);
         runTasks();
         stream.deliver(/* isKeyRun= */ true, 0, 1, 2);
-        var unused = first.join().get(0).ack();
+        var _ = first.join().get(0).ack();
         QueueMessage second = queue.receiveAsync(1).join().get(0);
         runTasks();
 
@@ -139,7 +139,7 @@ class DefaultQueueConsumerTest {
     @Test
     void workerSendsItsAcknowledgementAndItsNextCreditInOneRequest() throws InterruptedException {
         QueueConsumer queue = open(QueueSettings.DEFAULT);
-        var unused = queue.processAsync(message -> {});
+        var _ = queue.processAsync(message -> {});
         for (int offset = 0; offset < 200; offset++) {
             runUntil(() -> stream.credits == 1);
             runTasks();
@@ -233,7 +233,7 @@ class DefaultQueueConsumerTest {
         stream.deliver(3);
 
         confirming = false;
-        var unused = first.join().get(0).ack();
+        var _ = first.join().get(0).ack();
         stream.cancel("outage");
         advance(SECOND);
         assertThat(stream.bytesLimit).isZero();
@@ -246,7 +246,7 @@ class DefaultQueueConsumerTest {
     void longerCloseTimeoutReplacesTheSetting() throws Exception {
         QueueConsumer queue = open(QueueSettings.DEFAULT.withShutdownTimeout(SECOND));
         var done = startHandler(queue, message -> new CountDownLatch(1).await());
-        var unused = queue.closeAsync(Duration.ofMinutes(3));
+        var _ = queue.closeAsync(Duration.ofMinutes(3));
         advance(Duration.ofMinutes(1));
         assertThat(done).isNotDone();
         advance(Duration.ofMinutes(1));
@@ -437,7 +437,7 @@ class DefaultQueueConsumerTest {
 
         assertThat(failureOf(ack.join())).hasMessageContaining("lease.ms");
         assertThat(done).isNotDone();
-        var unused = queue.closeAsync();
+        var _ = queue.closeAsync();
         advance(QueueSettings.DEFAULT.shutdownTimeout());
     }
 

@@ -43,20 +43,15 @@ final class ProducerWireFormat {
     }
 
     static void putVerdict(ByteBuffer to, SequenceVerdict verdict) {
-        if (verdict instanceof SequenceVerdict.OutOfOrder outOfOrder) {
-            to.put((byte) 1).putInt(outOfOrder.expectedSequence());
-        } else if (verdict instanceof SequenceVerdict.Fenced fenced) {
-            to.put((byte) 2).putShort(fenced.currentEpoch());
-        } else if (verdict instanceof SequenceVerdict.DuplicateTooOld) {
-            to.put((byte) 3);
-        } else if (verdict instanceof SequenceVerdict.UnknownProducer) {
-            to.put((byte) 4);
-        } else if (verdict instanceof SequenceVerdict.TransactionEnded) {
-            to.put((byte) 5);
-        } else if (verdict instanceof SequenceVerdict.TooManyTransactions full) {
-            to.put((byte) (full.aborted() ? 6 : 7)).putInt(full.limit());
-        } else {
-            throw new IllegalArgumentException("Verdict is not a rejection: " + verdict);
+        switch (verdict) {
+            case SequenceVerdict.OutOfOrder outOfOrder -> to.put((byte) 1).putInt(outOfOrder.expectedSequence());
+            case SequenceVerdict.Fenced fenced -> to.put((byte) 2).putShort(fenced.currentEpoch());
+            case SequenceVerdict.DuplicateTooOld _ -> to.put((byte) 3);
+            case SequenceVerdict.UnknownProducer _ -> to.put((byte) 4);
+            case SequenceVerdict.TransactionEnded _ -> to.put((byte) 5);
+            case SequenceVerdict.TooManyTransactions full ->
+                to.put((byte) (full.aborted() ? 6 : 7)).putInt(full.limit());
+            default -> throw new IllegalArgumentException("Verdict is not a rejection: " + verdict);
         }
     }
 

@@ -75,67 +75,93 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
 
     @Override
     public String manifest(Object message) {
-        if (message instanceof PartitionCommand.Produce produce) {
-            if (produce.imported()) {
-                return PRODUCE_IMPORTED;
-            } else if (produce.timed()) {
-                return PRODUCE_TIMED;
+        switch (message) {
+            case PartitionCommand.Produce produce -> {
+                if (produce.imported()) {
+                    return PRODUCE_IMPORTED;
+                } else if (produce.timed()) {
+                    return PRODUCE_TIMED;
+                }
+                String plain = produce.hashes().sizeBytes() == 0 ? PRODUCE : PRODUCE_HASHED;
+                return produce.transactionNumber() == 0 ? plain : PRODUCE_IN_TRANSACTION;
             }
-            String plain = produce.hashes().sizeBytes() == 0 ? PRODUCE : PRODUCE_HASHED;
-            return produce.transactionNumber() == 0 ? plain : PRODUCE_IN_TRANSACTION;
-        } else if (message instanceof PartitionCommand.DescribeProducers describe) {
-            return describe.withTimestamps() ? DESCRIBE_PRODUCERS_WITH_TIMESTAMPS : DESCRIBE_PRODUCERS;
-        } else if (message instanceof PartitionReply.Producers reply) {
-            return ProducerWireFormat.hasTimestamps(reply.producers()) ? PRODUCERS_WITH_TIMESTAMPS : PRODUCERS;
-        } else if (message instanceof PartitionCommand.Fetch) {
-            return FETCH;
-        } else if (message instanceof PartitionCommand.CancelFetch) {
-            return CANCEL_FETCH;
-        } else if (message instanceof PartitionReply.Produced produced) {
-            if (produced.timings().isPresent()) {
-                return PRODUCED_WITH_TIMINGS;
+            case PartitionCommand.DescribeProducers describe -> {
+                return describe.withTimestamps() ? DESCRIBE_PRODUCERS_WITH_TIMESTAMPS : DESCRIBE_PRODUCERS;
             }
-            return produced.duplicates().isEmpty() ? PRODUCED : PRODUCED_WITH_DUPLICATES;
-        } else if (message instanceof PartitionReply.SequenceRejected) {
-            return SEQUENCE_REJECTED;
-        } else if (message instanceof PartitionReply.Fetched) {
-            return FETCHED;
-        } else if (message instanceof PartitionCommand.GetOffsets) {
-            return GET_OFFSETS;
-        } else if (message instanceof PartitionCommand.DeleteRecords) {
-            return DELETE_RECORDS;
-        } else if (message instanceof PartitionCommand.GetStatus) {
-            return GET_STATUS;
-        } else if (message instanceof PartitionReply.Offsets) {
-            return OFFSETS;
-        } else if (message instanceof PartitionCommand.Coordinate) {
-            return COORDINATE;
-        } else if (message instanceof PartitionReply.Coordinated) {
-            return COORDINATED;
-        } else if (message instanceof PartitionCommand.TransferLeadership) {
-            return TRANSFER;
-        } else if (message instanceof PartitionReply.LeadershipTransferred) {
-            return LEADERSHIP_TRANSFERRED;
-        } else if (message instanceof PartitionReply.TransferFailed) {
-            return TRANSFER_FAILED;
-        } else if (message instanceof PartitionReply.NotLeader) {
-            return NOT_LEADER;
-        } else if (message instanceof PartitionReply.OffsetOutOfRange) {
-            return OUT_OF_RANGE;
-        } else if (message instanceof PartitionReply.Overloaded) {
-            return OVERLOADED;
-        } else if (message instanceof PartitionReply.DiskFull) {
-            return DISK_FULL;
-        } else if (message instanceof PartitionReply.NotEnoughReplicas) {
-            return NOT_ENOUGH_REPLICAS;
-        } else if (message instanceof PartitionReply.OutcomeUnknown) {
-            return OUTCOME_UNKNOWN;
-        } else if (message instanceof PartitionReply.ReplicaFailed) {
-            return FAILED;
-        } else if (message instanceof ReplicaMessage.Open) {
-            return OPEN;
+            case PartitionReply.Producers reply -> {
+                return ProducerWireFormat.hasTimestamps(reply.producers()) ? PRODUCERS_WITH_TIMESTAMPS : PRODUCERS;
+            }
+            case PartitionCommand.Fetch _ -> {
+                return FETCH;
+            }
+            case PartitionCommand.CancelFetch _ -> {
+                return CANCEL_FETCH;
+            }
+            case PartitionReply.Produced produced -> {
+                if (produced.timings().isPresent()) {
+                    return PRODUCED_WITH_TIMINGS;
+                }
+                return produced.duplicates().isEmpty() ? PRODUCED : PRODUCED_WITH_DUPLICATES;
+            }
+            case PartitionReply.SequenceRejected _ -> {
+                return SEQUENCE_REJECTED;
+            }
+            case PartitionReply.Fetched _ -> {
+                return FETCHED;
+            }
+            case PartitionCommand.GetOffsets _ -> {
+                return GET_OFFSETS;
+            }
+            case PartitionCommand.DeleteRecords _ -> {
+                return DELETE_RECORDS;
+            }
+            case PartitionCommand.GetStatus _ -> {
+                return GET_STATUS;
+            }
+            case PartitionReply.Offsets _ -> {
+                return OFFSETS;
+            }
+            case PartitionCommand.Coordinate _ -> {
+                return COORDINATE;
+            }
+            case PartitionReply.Coordinated _ -> {
+                return COORDINATED;
+            }
+            case PartitionCommand.TransferLeadership _ -> {
+                return TRANSFER;
+            }
+            case PartitionReply.LeadershipTransferred _ -> {
+                return LEADERSHIP_TRANSFERRED;
+            }
+            case PartitionReply.TransferFailed _ -> {
+                return TRANSFER_FAILED;
+            }
+            case PartitionReply.NotLeader _ -> {
+                return NOT_LEADER;
+            }
+            case PartitionReply.OffsetOutOfRange _ -> {
+                return OUT_OF_RANGE;
+            }
+            case PartitionReply.Overloaded _ -> {
+                return OVERLOADED;
+            }
+            case PartitionReply.DiskFull _ -> {
+                return DISK_FULL;
+            }
+            case PartitionReply.NotEnoughReplicas _ -> {
+                return NOT_ENOUGH_REPLICAS;
+            }
+            case PartitionReply.OutcomeUnknown _ -> {
+                return OUTCOME_UNKNOWN;
+            }
+            case PartitionReply.ReplicaFailed _ -> {
+                return FAILED;
+            }
+            case ReplicaMessage.Open _ -> {
+                return OPEN;
+            }
+            default -> throw new IllegalArgumentException("Unsupported message type: " + message.getClass());
         }
-        throw new IllegalArgumentException("Unsupported message type: " + message.getClass());
     }
 
     @Override
@@ -147,25 +173,37 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
 
     private int sizeBound(Object message) {
         int fixed = 1_024;
-        if (message instanceof PartitionCommand.Produce produce) {
-            return fixed + produce.sizeBytes();
-        } else if (message instanceof PartitionReply.Producers reply) {
-            return fixed + ProducerWireFormat.PRODUCER_BYTES * reply.producers().size();
-        } else if (message instanceof PartitionReply.Produced produced) {
-            return fixed
-                    + ProducerWireFormat.DUPLICATE_BYTES * produced.duplicates().size();
-        } else if (message instanceof PartitionReply.Fetched fetched) {
-            return fixed
-                    + fetched.batches().sizeBytes()
-                    + AbortedTransaction.BYTES * fetched.aborted().size();
-        } else if (message instanceof PartitionCommand.Coordinate coordinate) {
-            return fixed + coordinate.request().sizeBytes();
-        } else if (message instanceof PartitionReply.Coordinated coordinated) {
-            return fixed + coordinated.response().sizeBytes();
-        } else if (message instanceof PartitionReply.ReplicaFailed failed) {
-            return fixed + 3 * failed.problem().length();
+        switch (message) {
+            case PartitionCommand.Produce produce -> {
+                return fixed + produce.sizeBytes();
+            }
+            case PartitionReply.Producers reply -> {
+                return fixed
+                        + ProducerWireFormat.PRODUCER_BYTES * reply.producers().size();
+            }
+            case PartitionReply.Produced produced -> {
+                return fixed
+                        + ProducerWireFormat.DUPLICATE_BYTES
+                                * produced.duplicates().size();
+            }
+            case PartitionReply.Fetched fetched -> {
+                return fixed
+                        + fetched.batches().sizeBytes()
+                        + AbortedTransaction.BYTES * fetched.aborted().size();
+            }
+            case PartitionCommand.Coordinate coordinate -> {
+                return fixed + coordinate.request().sizeBytes();
+            }
+            case PartitionReply.Coordinated coordinated -> {
+                return fixed + coordinated.response().sizeBytes();
+            }
+            case PartitionReply.ReplicaFailed failed -> {
+                return fixed + 3 * failed.problem().length();
+            }
+            default -> {
+                return fixed;
+            }
         }
-        return fixed;
     }
 
     /** Always writes big-endian, whatever the order of the given buffer. */
@@ -300,7 +338,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             return ReplicaMessage.Open.INSTANCE;
         }
         long id = from.getLong();
-        switch (manifest) {
+        return switch (manifest) {
             case PRODUCE, PRODUCE_HASHED, PRODUCE_IN_TRANSACTION, PRODUCE_TIMED, PRODUCE_IMPORTED -> {
                 int records = from.getInt();
                 ActorRef<PartitionReply> replyTo = getRef(from);
@@ -309,19 +347,19 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
                 boolean timed = manifest.equals(PRODUCE_TIMED);
                 boolean imported = manifest.equals(PRODUCE_IMPORTED);
                 long number = timed || imported || manifest.equals(PRODUCE_IN_TRANSACTION) ? from.getLong() : 0;
-                return new PartitionCommand.Produce(
+                yield new PartitionCommand.Produce(
                         id, batches, records, hashes, number, timed, imported, SequencePolicy.STRICT, replyTo);
             }
             case DESCRIBE_PRODUCERS, DESCRIBE_PRODUCERS_WITH_TIMESTAMPS -> {
                 boolean withTimestamps = manifest.equals(DESCRIBE_PRODUCERS_WITH_TIMESTAMPS);
-                return new PartitionCommand.DescribeProducers(id, withTimestamps, getRef(from));
+                yield new PartitionCommand.DescribeProducers(id, withTimestamps, getRef(from));
             }
             case PRODUCERS, PRODUCERS_WITH_TIMESTAMPS -> {
                 boolean withTimestamps = manifest.equals(PRODUCERS_WITH_TIMESTAMPS);
-                return new PartitionReply.Producers(id, ProducerWireFormat.getProducers(from, withTimestamps));
+                yield new PartitionReply.Producers(id, ProducerWireFormat.getProducers(from, withTimestamps));
             }
-            case FETCH -> {
-                return new PartitionCommand.Fetch(
+            case FETCH ->
+                new PartitionCommand.Fetch(
                         id,
                         from.getLong(),
                         from.getInt(),
@@ -331,45 +369,33 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
                         0,
                         from.getLong(),
                         getRef(from));
-            }
-            case CANCEL_FETCH -> {
-                return new PartitionCommand.CancelFetch(id, getRef(from));
-            }
+            case CANCEL_FETCH -> new PartitionCommand.CancelFetch(id, getRef(from));
             case GET_OFFSETS -> {
                 ReadMode mode = ReadMode.ofCode(from.get());
-                return new PartitionCommand.GetOffsets(id, getOptional(from), mode, getRef(from));
+                yield new PartitionCommand.GetOffsets(id, getOptional(from), mode, getRef(from));
             }
-            case DELETE_RECORDS -> {
-                return new PartitionCommand.DeleteRecords(id, from.getLong(), getRef(from));
-            }
-            case GET_STATUS -> {
-                return new PartitionCommand.GetStatus(id, getRef(from));
-            }
-            case PRODUCED -> {
-                return new PartitionReply.Produced(id, from.getLong(), from.getInt(), from.get() != 0);
-            }
-            case PRODUCED_WITH_DUPLICATES -> {
-                return new PartitionReply.Produced(
+            case DELETE_RECORDS -> new PartitionCommand.DeleteRecords(id, from.getLong(), getRef(from));
+            case GET_STATUS -> new PartitionCommand.GetStatus(id, getRef(from));
+            case PRODUCED -> new PartitionReply.Produced(id, from.getLong(), from.getInt(), from.get() != 0);
+            case PRODUCED_WITH_DUPLICATES ->
+                new PartitionReply.Produced(
                         id, from.getLong(), from.getInt(), from.get() != 0, ProducerWireFormat.getDuplicates(from));
-            }
-            case PRODUCED_WITH_TIMINGS -> {
-                return new PartitionReply.Produced(
+            case PRODUCED_WITH_TIMINGS ->
+                new PartitionReply.Produced(
                         id,
                         from.getLong(),
                         from.getInt(),
                         from.get() != 0,
                         ProducerWireFormat.getDuplicates(from),
                         Optional.of(new WriteTimings(from.getLong(), from.getLong(), from.getLong(), from.getLong())));
-            }
-            case SEQUENCE_REJECTED -> {
-                return new PartitionReply.SequenceRejected(
+            case SEQUENCE_REJECTED ->
+                new PartitionReply.SequenceRejected(
                         id, ProducerWireFormat.getProducerBatch(from), ProducerWireFormat.getVerdict(from));
-            }
             case FETCHED -> {
                 long logStartOffset = from.getLong();
                 long highWatermark = from.getLong();
                 long lastStableOffset = from.getLong();
-                return new PartitionReply.Fetched(
+                yield new PartitionReply.Fetched(
                         id,
                         LogSlice.of(LengthPrefixed.getPayload(from)),
                         logStartOffset,
@@ -384,48 +410,27 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
                 Optional<OffsetAndTimestamp> found = from.get() == 0
                         ? Optional.empty()
                         : Optional.of(new OffsetAndTimestamp(from.getLong(), from.getLong()));
-                return new PartitionReply.Offsets(id, logStartOffset, highWatermark, lastStableOffset, found);
+                yield new PartitionReply.Offsets(id, logStartOffset, highWatermark, lastStableOffset, found);
             }
             case COORDINATE -> {
                 long maxWaitMillis = from.getLong();
                 ActorRef<PartitionReply> replyTo = getRef(from);
-                return new PartitionCommand.Coordinate(id, LengthPrefixed.getPayload(from), maxWaitMillis, replyTo);
+                yield new PartitionCommand.Coordinate(id, LengthPrefixed.getPayload(from), maxWaitMillis, replyTo);
             }
-            case COORDINATED -> {
-                return new PartitionReply.Coordinated(id, LengthPrefixed.getPayload(from));
-            }
-            case TRANSFER -> {
-                return new PartitionCommand.TransferLeadership(id, getBroker(from), getRef(from));
-            }
-            case LEADERSHIP_TRANSFERRED -> {
-                return new PartitionReply.LeadershipTransferred(id, from.getInt());
-            }
-            case TRANSFER_FAILED -> {
-                return new PartitionReply.TransferFailed(id, TransferFailure.valueOf(LengthPrefixed.getString(from)));
-            }
-            case NOT_LEADER -> {
-                return new PartitionReply.NotLeader(id, getBroker(from));
-            }
-            case OUT_OF_RANGE -> {
-                return new PartitionReply.OffsetOutOfRange(id, from.getLong(), from.getLong());
-            }
-            case OVERLOADED -> {
-                return new PartitionReply.Overloaded(id, from.getLong());
-            }
-            case DISK_FULL -> {
-                return new PartitionReply.DiskFull(id);
-            }
-            case NOT_ENOUGH_REPLICAS -> {
-                return new PartitionReply.NotEnoughReplicas(id, from.getInt(), from.getInt());
-            }
-            case OUTCOME_UNKNOWN -> {
-                return new PartitionReply.OutcomeUnknown(id);
-            }
-            case FAILED -> {
-                return new PartitionReply.ReplicaFailed(id, LengthPrefixed.getString(from));
-            }
+            case COORDINATED -> new PartitionReply.Coordinated(id, LengthPrefixed.getPayload(from));
+            case TRANSFER -> new PartitionCommand.TransferLeadership(id, getBroker(from), getRef(from));
+            case LEADERSHIP_TRANSFERRED -> new PartitionReply.LeadershipTransferred(id, from.getInt());
+            case TRANSFER_FAILED ->
+                new PartitionReply.TransferFailed(id, TransferFailure.valueOf(LengthPrefixed.getString(from)));
+            case NOT_LEADER -> new PartitionReply.NotLeader(id, getBroker(from));
+            case OUT_OF_RANGE -> new PartitionReply.OffsetOutOfRange(id, from.getLong(), from.getLong());
+            case OVERLOADED -> new PartitionReply.Overloaded(id, from.getLong());
+            case DISK_FULL -> new PartitionReply.DiskFull(id);
+            case NOT_ENOUGH_REPLICAS -> new PartitionReply.NotEnoughReplicas(id, from.getInt(), from.getInt());
+            case OUTCOME_UNKNOWN -> new PartitionReply.OutcomeUnknown(id);
+            case FAILED -> new PartitionReply.ReplicaFailed(id, LengthPrefixed.getString(from));
             default -> throw new NotSerializableException("unknown manifest " + manifest);
-        }
+        };
     }
 
     private void putRef(ByteBuffer to, ActorRef<?> ref) {

@@ -200,28 +200,23 @@ public final class ReadHandler {
     }
 
     public void on(Internal event) {
-        if (event instanceof ReadEnded ended) {
-            runningReads--;
-            on(ended.result());
-        } else if (event instanceof FetchRead read) {
-            onFetchRead(read);
-        } else if (event instanceof FetchRefused refused) {
-            onRefused(refused.fetch());
-        } else if (event instanceof CompactedRead read) {
-            onCompactedRead(read);
-        } else if (event instanceof RemoteRead read) {
-            read.continuation().run();
-        } else if (event instanceof FetchSliced sliced) {
-            onFetchSliced(sliced);
-        } else if (event instanceof FetchTimedOut timedOut) {
-            delayedFetches.expire(timedOut.key()).ifPresent(this::serve);
-        } else if (event instanceof TimestampFound found) {
-            onTimestampFound(found);
-        } else if (event == LinearizableReadTimer.EXPIRED) {
-            linearizableReads.expire(this::reject);
-            scheduleLinearizableReadTimer();
-        } else {
-            throw new IllegalStateException("Unhandled event: " + event);
+        switch (event) {
+            case ReadEnded ended -> {
+                runningReads--;
+                on(ended.result());
+            }
+            case FetchRead read -> onFetchRead(read);
+            case FetchRefused refused -> onRefused(refused.fetch());
+            case CompactedRead read -> onCompactedRead(read);
+            case RemoteRead read -> read.continuation().run();
+            case FetchSliced sliced -> onFetchSliced(sliced);
+            case FetchTimedOut timedOut -> delayedFetches.expire(timedOut.key()).ifPresent(this::serve);
+            case TimestampFound found -> onTimestampFound(found);
+            case LinearizableReadTimer.EXPIRED -> {
+                linearizableReads.expire(this::reject);
+                scheduleLinearizableReadTimer();
+            }
+            default -> throw new IllegalStateException("Unhandled event: " + event);
         }
     }
 

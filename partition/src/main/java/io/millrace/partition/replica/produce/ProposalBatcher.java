@@ -171,35 +171,37 @@ final class ProposalBatcher {
                 && (merged.isEmpty() || size + waiting.peekFirst().sizeBytes() <= settings.proposalBytesMax())) {
             Produce request = waiting.removeFirst();
             WriteVerdict verdict = sequencer.decide(request, offset);
-            if (verdict instanceof WriteVerdict.Append append) {
-                Payload kept = DuplicateFilter.removeDuplicates(append.duplicates(), request.batches());
-                merged.add(kept);
-                assigned.add(new AssignedRequest(request, append.baseOffset(), false, append.duplicates()));
-                int written = request.recordCount() - append.duplicates().size();
-                records += written;
-                offset = request.imported() ? LogSlice.of(kept).nextOffset() : offset + written;
-                size += kept.sizeBytes();
-                requeueOutOfOrder(request);
-            } else if (verdict instanceof WriteVerdict.AlreadyWritten settled) {
-                AssignedRequest existing =
-                        new AssignedRequest(request, settled.baseOffset(), settled.repeated(), settled.duplicates());
-                if (!merged.isEmpty() && settled.awaitedOffset() >= nextOffset) {
-                    assigned.add(existing);
-                } else {
-                    completeAfter(settled.awaitedOffset(), existing, sequencer);
+            switch (verdict) {
+                case WriteVerdict.Append append -> {
+                    Payload kept = DuplicateFilter.removeDuplicates(append.duplicates(), request.batches());
+                    merged.add(kept);
+                    assigned.add(new AssignedRequest(request, append.baseOffset(), false, append.duplicates()));
+                    int written = request.recordCount() - append.duplicates().size();
+                    records += written;
+                    offset = request.imported() ? LogSlice.of(kept).nextOffset() : offset + written;
+                    size += kept.sizeBytes();
+                    requeueOutOfOrder(request);
                 }
-            } else if (verdict instanceof WriteVerdict.ImportRefused) {
-                // The API reports a refusal as a duplicate without an offset.
-                var refused = new AssignedRequest(request, WriteVerdict.NO_OFFSET, true, List.of());
-                if (!merged.isEmpty()) {
-                    assigned.add(refused);
-                } else {
-                    completeAfter(Long.MAX_VALUE, refused, sequencer);
+                case WriteVerdict.AlreadyWritten settled -> {
+                    AssignedRequest existing = new AssignedRequest(
+                            request, settled.baseOffset(), settled.repeated(), settled.duplicates());
+                    if (!merged.isEmpty() && settled.awaitedOffset() >= nextOffset) {
+                        assigned.add(existing);
+                    } else {
+                        completeAfter(settled.awaitedOffset(), existing, sequencer);
+                    }
                 }
-            } else if (verdict instanceof WriteVerdict.Rejected rejected) {
-                rejectOrHold(request, rejected.reason(), sequencer);
-            } else {
-                throw new IllegalStateException("Unhandled verdict: " + verdict);
+                case WriteVerdict.ImportRefused _ -> {
+                    // The API reports a refusal as a duplicate without an offset.
+                    var refused = new AssignedRequest(request, WriteVerdict.NO_OFFSET, true, List.of());
+                    if (!merged.isEmpty()) {
+                        assigned.add(refused);
+                    } else {
+                        completeAfter(Long.MAX_VALUE, refused, sequencer);
+                    }
+                }
+                case WriteVerdict.Rejected rejected -> rejectOrHold(request, rejected.reason(), sequencer);
+                default -> throw new IllegalStateException("Unhandled verdict: " + verdict);
             }
         }
         if (merged.isEmpty()) {

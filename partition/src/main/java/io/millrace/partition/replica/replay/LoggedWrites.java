@@ -25,28 +25,31 @@ final class LoggedWrites {
     static List<LogUpdate> extract(List<Entry> entries) {
         List<LogUpdate> found = new ArrayList<>();
         for (Entry entry : entries) {
-            if (entry.type() == EntryType.DATA) {
-                found.add(records(entry));
-            } else if (entry.type() == EntryType.DIGEST) {
-                found.add(new LogUpdate.DigestUpdate(
-                        entry.index(),
-                        entry.term(),
-                        Digest.fromBytes(entry.payload().toByteArray())));
-            } else if (entry.type() == EntryType.MANIFEST) {
-                found.add(new LogUpdate.ManifestUpdate(
-                        entry.index(), ManifestPointer.fromBytes(entry.payload().toByteArray())));
-            } else if (entry.type() == EntryType.SEAL) {
-                found.add(new LogUpdate.SealUpdate(
-                        entry.index(), Seal.fromBytes(entry.payload().toByteArray(), 0)));
-            } else if (entry.type() == EntryType.TIME) {
-                found.add(new LogUpdate.TimeUpdate(
-                        entry.index(), LogTime.fromBytes(entry.payload().toByteArray())));
-            } else if (entry.type() == EntryType.EVICTION) {
-                found.add(new LogUpdate.EvictionUpdate(
-                        entry.index(), Eviction.fromBytes(entry.payload().toByteArray())));
-            } else if (entry.type() == EntryType.TRUNCATE_PREFIX) {
-                found.add(new LogUpdate.LogStartUpdate(
-                        entry.index(), PrefixTruncation.decode(entry.payload()).offset()));
+            switch (entry.type()) {
+                case EntryType.DATA -> found.add(records(entry));
+                case EntryType.DIGEST ->
+                    found.add(new LogUpdate.DigestUpdate(
+                            entry.index(),
+                            entry.term(),
+                            Digest.fromBytes(entry.payload().toByteArray())));
+                case EntryType.MANIFEST ->
+                    found.add(new LogUpdate.ManifestUpdate(
+                            entry.index(),
+                            ManifestPointer.fromBytes(entry.payload().toByteArray())));
+                case EntryType.SEAL ->
+                    found.add(new LogUpdate.SealUpdate(
+                            entry.index(), Seal.fromBytes(entry.payload().toByteArray(), 0)));
+                case EntryType.TIME ->
+                    found.add(new LogUpdate.TimeUpdate(
+                            entry.index(), LogTime.fromBytes(entry.payload().toByteArray())));
+                case EntryType.EVICTION ->
+                    found.add(new LogUpdate.EvictionUpdate(
+                            entry.index(), Eviction.fromBytes(entry.payload().toByteArray())));
+                case EntryType.TRUNCATE_PREFIX ->
+                    found.add(new LogUpdate.LogStartUpdate(
+                            entry.index(),
+                            PrefixTruncation.decode(entry.payload()).offset()));
+                default -> {}
             }
         }
         return found;

@@ -238,26 +238,29 @@ public final class ProducerStateManager {
 
     /** Handles an event that this class sent to the actor. */
     public void on(Event event) {
-        if (event instanceof ReadyToLoad ready) {
-            if (ready.generation() == generation) {
-                onReadyToLoad(ready);
+        switch (event) {
+            case ReadyToLoad ready -> {
+                if (ready.generation() == generation) {
+                    onReadyToLoad(ready);
+                }
             }
-        } else if (event instanceof Loaded loaded) {
-            if (loaded.generation() == generation) {
-                onLoaded(loaded);
+            case Loaded loaded -> {
+                if (loaded.generation() == generation) {
+                    onLoaded(loaded);
+                }
             }
-        } else if (event instanceof Read read) {
-            if (read.generation() == generation) {
-                onRead(read);
+            case Read read -> {
+                if (read.generation() == generation) {
+                    onRead(read);
+                }
             }
-        } else if (event instanceof CheckMemory check) {
-            if (check.generation() == generation) {
-                onCheckMemory(check);
+            case CheckMemory check -> {
+                if (check.generation() == generation) {
+                    onCheckMemory(check);
+                }
             }
-        } else if (event instanceof Saved saved) {
-            onSaved(saved);
-        } else {
-            throw new IllegalStateException("Unhandled event: " + event);
+            case Saved saved -> onSaved(saved);
+            default -> throw new IllegalStateException("Unhandled event: " + event);
         }
     }
 
@@ -310,7 +313,7 @@ public final class ProducerStateManager {
     private void checkMemoryLater(CheckMemory check) {
         // This wait does not count as a use of the replica. The partitions that hold the memory should keep their
         // slots, because they can evict producer state only while they run.
-        var unused = actor.scheduleOnce(MEMORY_CHECK_INTERVAL, actor.getSelf(), check);
+        var _ = actor.scheduleOnce(MEMORY_CHECK_INTERVAL, actor.getSelf(), check);
     }
 
     private boolean fitsIntoMemory(long bytes) {

@@ -213,7 +213,7 @@ class LogCleanerTest {
             partition.storage.flipBit(CompactedLogStore.FILE, at, at % 8);
             assertThatThrownBy(() -> {
                         try (CompactedLog file = partition.log.compacted().open()) {
-                            var unused = Objects.requireNonNull(file).verify(0, Integer.MAX_VALUE);
+                            var _ = Objects.requireNonNull(file).verify(0, Integer.MAX_VALUE);
                         }
                     })
                     .as("byte %d", at)

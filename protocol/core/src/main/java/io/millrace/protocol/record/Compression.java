@@ -33,7 +33,7 @@ public enum Compression {
      */
     public void load() {
         if (this != NONE) {
-            var unused = Codec.compress(this, Bytes.wrap(new byte[1]));
+            var _ = Codec.compress(this, Bytes.wrap(new byte[1]));
         }
     }
 

@@ -39,7 +39,7 @@ public record CertificateId(String serialNumber, String issuer) implements Compa
                     + ISSUER_LENGTH_MAX + ". Use only the serial number");
         }
         try {
-            var unused = new X500Principal(issuer);
+            var _ = new X500Principal(issuer);
         } catch (IllegalArgumentException e) {
             throw new IllegalArgumentException("the issuer must be a distinguished name such as CN=example", e);
         }

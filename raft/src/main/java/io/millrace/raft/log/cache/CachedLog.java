@@ -277,7 +277,7 @@ public final class CachedLog implements ReplicaLog {
         long until = Math.min(toIndex, lastIndexInFiles());
         if (records != null && from <= until && records.payload().sizeBytes() <= ReadAheadCache.ENTRY_BYTES_MAX) {
             long next = offsets.nextOffset(records.payload(), offsets.baseOffset(records.payload()));
-            var unused = readAheadCache.prefetch(this, next, () -> blocking(() -> log.read(from, until, maxBytes)));
+            var _ = readAheadCache.prefetch(this, next, () -> blocking(() -> log.read(from, until, maxBytes)));
         }
     }
 
@@ -306,7 +306,7 @@ public final class CachedLog implements ReplicaLog {
         if (remaining > 0
                 && offset < log.nextOffset()
                 && cache.indexOfOffset(offset).isEmpty()) {
-            var unused = slices.prefetch(
+            var _ = slices.prefetch(
                             new ValidatedSliceCache.Key(this, offset, maxBytes),
                             monotonicMillis.getAsLong(),
                             () -> slice(offset, toIndex, maxBytes))

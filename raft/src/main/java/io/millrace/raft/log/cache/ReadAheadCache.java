@@ -62,7 +62,7 @@ public final class ReadAheadCache {
         if (!log.isReleased() && !slots.containsKey(key) && (slots.size() < slotsMax || evictAbandoned())) {
             Slot slot = new Slot(read.get(), requestCount);
             slots.put(key, slot);
-            var unused = slot.read().thenAccept(entries -> evictIfLarge(key, entries));
+            var _ = slot.read().thenAccept(entries -> evictIfLarge(key, entries));
         }
         return Optional.ofNullable(slots.get(key)).map(Slot::read);
     }

@@ -194,7 +194,7 @@ public final class RedoLog implements AutoCloseable {
                 System::nanoTime);
         RedoLog log =
                 new RedoLog(storage, replicas, table, bytesMax, threads, new SecureRandom()::nextLong, fsyncNanos);
-        var unused = PeriodicTask.retrying("redo-checkpoint", log::checkpoint)
+        var _ = PeriodicTask.retrying("redo-checkpoint", log::checkpoint)
                 .start(checkpoints, Duration.ofSeconds(CHECKPOINT_SECONDS));
         return log;
     }

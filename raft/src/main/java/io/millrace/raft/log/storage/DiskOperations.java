@@ -62,7 +62,7 @@ public final class DiskOperations {
     }
 
     public void run(Action action) throws IOException {
-        var unused = call(() -> {
+        var _ = call(() -> {
             action.run();
             return true;
         });

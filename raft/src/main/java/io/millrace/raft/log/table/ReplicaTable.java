@@ -121,7 +121,7 @@ public final class ReplicaTable implements AutoCloseable {
         synchronized (flushLock) {
             flush();
             flusher = Executors.newSingleThreadScheduledExecutor(new DefaultThreadFactory(FILE, true));
-            var unused = PeriodicTask.retrying("replica-table-flush", this::flushOrWarn)
+            var _ = PeriodicTask.retrying("replica-table-flush", this::flushOrWarn)
                     .start(flusher, Duration.ofMillis(FLUSH_INTERVAL_MILLIS));
         }
     }

@@ -153,7 +153,7 @@ class RedoSimulationTest {
             } else if (choice < 30) {
                 injectFault();
             } else if (choice < 33) {
-                var unused = catchThrowable(redo.table::flush);
+                var _ = catchThrowable(redo.table::flush);
             } else {
                 replicas.get(random.nextInt(replicas.size())).step();
             }

@@ -151,9 +151,9 @@ public final class GroupRecoverySimulation implements DirectoryCluster.Applicati
                         .allMatch(
                                 broker -> runOf(broker).filter(Run::isSuspended).isPresent()));
         DirectoryBroker source = reachable().stream()
-                .max(Comparator.comparing((DirectoryBroker broker) ->
+                .max(Comparator.comparingLong((DirectoryBroker broker) ->
                                 lastOf(logOf(broker)).term())
-                        .thenComparing(broker -> lastOf(logOf(broker)).index()))
+                        .thenComparingLong(broker -> lastOf(logOf(broker)).index()))
                 .orElseThrow();
         List<Entry> log = logOf(source);
         Map<Long, Entry> committed = new HashMap<>();

@@ -103,21 +103,33 @@ public final class SequenceChart {
     }
 
     private static String labelOf(Message message) {
-        if (message instanceof Message.AppendRequest append) {
-            return append.entries().isEmpty() ? "AE" : "AE+" + append.entries().size();
-        } else if (message instanceof Message.AppendAccepted accepted) {
-            return "ok" + accepted.matchIndex();
-        } else if (message instanceof Message.AppendRejected rejected) {
-            return "no" + rejected.previousIndex();
-        } else if (message instanceof Message.VoteRequest) {
-            return "vote?";
-        } else if (message instanceof Message.PreVoteRequest) {
-            return "would?";
-        } else if (message instanceof Message.VoteResponse response) {
-            return response.granted() ? "vote" : "no";
-        } else if (message instanceof Message.PreVoteResponse response) {
-            return response.granted() ? "would" : "no";
+        switch (message) {
+            case Message.AppendRequest append -> {
+                return append.entries().isEmpty()
+                        ? "AE"
+                        : "AE+" + append.entries().size();
+            }
+            case Message.AppendAccepted accepted -> {
+                return "ok" + accepted.matchIndex();
+            }
+            case Message.AppendRejected rejected -> {
+                return "no" + rejected.previousIndex();
+            }
+            case Message.VoteRequest _ -> {
+                return "vote?";
+            }
+            case Message.PreVoteRequest _ -> {
+                return "would?";
+            }
+            case Message.VoteResponse response -> {
+                return response.granted() ? "vote" : "no";
+            }
+            case Message.PreVoteResponse response -> {
+                return response.granted() ? "would" : "no";
+            }
+            default -> {
+                return message.getClass().getSimpleName().replaceAll("[a-z]", "");
+            }
         }
-        return message.getClass().getSimpleName().replaceAll("[a-z]", "");
     }
 }

@@ -135,25 +135,35 @@ public final class Trace {
     }
 
     public static String describe(Object event) {
-        if (event instanceof Input.Received received) {
-            return describe(received.message());
-        } else if (event instanceof Lost lost) {
-            return describe(lost.message()) + " is lost";
-        } else if (event instanceof Input.Sent sent) {
-            return sent.lastIndex() < sent.firstIndex()
-                    ? "nothing to send to " + sent.to()
-                    : "sent " + sent.firstIndex() + " to " + sent.lastIndex() + " to " + sent.to();
-        } else if (event instanceof Message message) {
-            return message.from() + "→" + message.to() + " "
-                    + message.getClass().getSimpleName() + " term " + message.term() + details(message);
-        } else if (event instanceof Input.Durable durable) {
-            return "durable up to " + describe(durable.position()) + " (epoch " + durable.logEpoch() + ")";
-        } else if (event instanceof Input.Propose propose) {
-            return "propose " + propose.payloads().size();
-        } else if (event instanceof Input.TimePassed) {
-            return "time passed";
+        switch (event) {
+            case Input.Received received -> {
+                return describe(received.message());
+            }
+            case Lost lost -> {
+                return describe(lost.message()) + " is lost";
+            }
+            case Input.Sent sent -> {
+                return sent.lastIndex() < sent.firstIndex()
+                        ? "nothing to send to " + sent.to()
+                        : "sent " + sent.firstIndex() + " to " + sent.lastIndex() + " to " + sent.to();
+            }
+            case Message message -> {
+                return message.from() + "→" + message.to() + " "
+                        + message.getClass().getSimpleName() + " term " + message.term() + details(message);
+            }
+            case Input.Durable durable -> {
+                return "durable up to " + describe(durable.position()) + " (epoch " + durable.logEpoch() + ")";
+            }
+            case Input.Propose propose -> {
+                return "propose " + propose.payloads().size();
+            }
+            case Input.TimePassed _ -> {
+                return "time passed";
+            }
+            default -> {
+                return event.toString();
+            }
         }
-        return event.toString();
     }
 
     private static String describe(LogPosition position) {
@@ -161,33 +171,49 @@ public final class Trace {
     }
 
     private static String details(Message message) {
-        if (message instanceof Message.AppendRequest append) {
-            return " after " + describe(append.previous()) + " +"
-                    + append.entries().size() + " commit " + append.commitIndex();
-        } else if (message instanceof Message.LeadershipProbe probe) {
-            return " round " + probe.round();
-        } else if (message instanceof Message.LeadershipConfirmed confirmed) {
-            return " round " + confirmed.round();
-        } else if (message instanceof Message.Quiesce quiesce) {
-            return " at " + describe(quiesce.last());
-        } else if (message instanceof Message.AppendAccepted accepted) {
-            return " up to " + accepted.matchIndex();
-        } else if (message instanceof Message.AppendRejected rejected) {
-            return " at " + rejected.previousIndex() + " hint " + describe(rejected.hint());
-        } else if (message instanceof Message.InstallSnapshot install) {
-            return " " + describe(install.snapshot().position()) + " bytes from " + install.offset() + " +"
-                    + install.chunk().sizeBytes() + " of " + install.snapshot().sizeBytes();
-        } else if (message instanceof Message.SnapshotReceived received) {
-            return " " + describe(received.snapshot().position()) + " has " + received.bytes();
-        } else if (message instanceof Message.VoteRequest request) {
-            return " log " + describe(request.lastPosition());
-        } else if (message instanceof Message.PreVoteRequest request) {
-            return " log " + describe(request.lastPosition());
-        } else if (message instanceof Message.VoteResponse response) {
-            return response.granted() ? " granted" : " refused";
-        } else if (message instanceof Message.PreVoteResponse response) {
-            return response.granted() ? " granted" : " refused";
+        switch (message) {
+            case Message.AppendRequest append -> {
+                return " after " + describe(append.previous()) + " +"
+                        + append.entries().size() + " commit " + append.commitIndex();
+            }
+            case Message.LeadershipProbe probe -> {
+                return " round " + probe.round();
+            }
+            case Message.LeadershipConfirmed confirmed -> {
+                return " round " + confirmed.round();
+            }
+            case Message.Quiesce quiesce -> {
+                return " at " + describe(quiesce.last());
+            }
+            case Message.AppendAccepted accepted -> {
+                return " up to " + accepted.matchIndex();
+            }
+            case Message.AppendRejected rejected -> {
+                return " at " + rejected.previousIndex() + " hint " + describe(rejected.hint());
+            }
+            case Message.InstallSnapshot install -> {
+                return " " + describe(install.snapshot().position()) + " bytes from " + install.offset() + " +"
+                        + install.chunk().sizeBytes() + " of "
+                        + install.snapshot().sizeBytes();
+            }
+            case Message.SnapshotReceived received -> {
+                return " " + describe(received.snapshot().position()) + " has " + received.bytes();
+            }
+            case Message.VoteRequest request -> {
+                return " log " + describe(request.lastPosition());
+            }
+            case Message.PreVoteRequest request -> {
+                return " log " + describe(request.lastPosition());
+            }
+            case Message.VoteResponse response -> {
+                return response.granted() ? " granted" : " refused";
+            }
+            case Message.PreVoteResponse response -> {
+                return response.granted() ? " granted" : " refused";
+            }
+            default -> {
+                return "";
+            }
         }
-        return "";
     }
 }

@@ -190,7 +190,7 @@ public final class BenchMain implements Callable<Integer> {
         command.registerConverter(SystemUnderTest.class, label -> named(SystemUnderTest.values(), label));
         command.registerConverter(Scenario.class, label -> named(Scenario.values(), label));
         command.registerConverter(Scenario.Workload.class, label -> named(Scenario.Workload.values(), label));
-        command.setExecutionExceptionHandler((failure, unused, parsed) -> {
+        command.setExecutionExceptionHandler((failure, _, parsed) -> {
             if (!(failure instanceof IOException)) {
                 throw failure;
             }

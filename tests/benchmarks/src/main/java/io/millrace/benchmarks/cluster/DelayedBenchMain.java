@@ -220,7 +220,7 @@ final class DelayedBenchMain implements Callable<Integer> {
         List<Long> resident = new ArrayList<>();
         for (long pid : pids) {
             resident.add(ProcessUsage.of(List.of(pid)).rssBytes() >> 20);
-            var unused = jcmd(pid, "GC.run");
+            var _ = jcmd(pid, "GC.run");
             heap.add(HEAP_USED
                     .matcher(jcmd(pid, "GC.heap_info"))
                     .results()

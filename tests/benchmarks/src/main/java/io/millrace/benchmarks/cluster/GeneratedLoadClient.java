@@ -73,7 +73,7 @@ final class GeneratedLoadClient extends MillraceLoadClient {
                         .setMaxWaitMillis(FETCH_WAIT_MILLIS)
                         .build())
                 .toCompletableFuture();
-        var unused = call.whenComplete((response, failure) -> completed.add(call));
+        var _ = call.whenComplete((response, failure) -> completed.add(call));
     }
 
     @Override
@@ -120,7 +120,7 @@ final class GeneratedLoadClient extends MillraceLoadClient {
             records.clear();
             partition = (partition + 1) % partitions;
             calls.acquireUninterruptibly();
-            var unused = messages.produce(request).whenComplete((response, failure) -> {
+            var _ = messages.produce(request).whenComplete((response, failure) -> {
                 sent.forEach(acknowledgement -> acknowledgement.completed(failure));
                 calls.release();
             });

@@ -212,7 +212,7 @@ final class KafkaLoadClient implements LoadClient {
         var producer = producer(0, Map.of(ProducerConfig.BATCH_SIZE_CONFIG, 16 << 10));
         Publisher publisher = (key, number) -> {
             byte[] name = ("key-" + key).getBytes(StandardCharsets.UTF_8);
-            var unused = producer.send(new ProducerRecord<>(topic, name, DeliveryScenario.valueOf(number)));
+            var _ = producer.send(new ProducerRecord<>(topic, name, DeliveryScenario.valueOf(number)));
         };
         return new Pipeline(publisher, producer, receiver);
     }

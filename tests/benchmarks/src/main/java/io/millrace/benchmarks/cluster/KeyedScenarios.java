@@ -158,7 +158,7 @@ final class KeyedScenarios {
             sent++;
             byte[] value = values.get((int) (number % values.size()));
             ByteBuffer.wrap(value).putLong(number); // The producer copies the value before it returns.
-            var unused = producer.send(
+            var _ = producer.send(
                     new ProducerRecord<>(task.topic(), "key-" + number % KEYS, value),
                     (metadata, failure) -> acknowledgement.completed(failure));
         }

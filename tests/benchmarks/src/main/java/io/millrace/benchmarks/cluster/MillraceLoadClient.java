@@ -118,7 +118,7 @@ public class MillraceLoadClient implements LoadClient {
                     .join();
             String text = "x".repeat(DeliveryScenario.MESSAGE_BYTES - 50);
             Publisher publisher = (key, number) -> {
-                var unused = bus.publishAsync(new Event(key, number, text));
+                var _ = bus.publishAsync(new Event(key, number, text));
             };
             return new Pipeline(publisher, bus, () -> client.queueAdmin().deleteGroup(topic));
         }

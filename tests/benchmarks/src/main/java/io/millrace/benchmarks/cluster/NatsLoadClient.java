@@ -171,7 +171,7 @@ public final class NatsLoadClient implements LoadClient {
     public Pipeline pipeline(String topic, int partitions, boolean isQueue, LongConsumer handler) throws Exception {
         JetStream streams = connection.jetStream();
         Publisher publisher = (key, number) -> {
-            var unused = streams.publishAsync(stream(topic, key % partitions), DeliveryScenario.valueOf(number));
+            var _ = streams.publishAsync(stream(topic, key % partitions), DeliveryScenario.valueOf(number));
         };
         Consumer<byte[]> values = value -> handler.accept(DeliveryScenario.numberOf(value));
         if (!isQueue) {

@@ -107,7 +107,7 @@ final class QueueScenario {
             if (!joined.tryAcquire(CONSUMERS * 3 / 4, JOIN_SECONDS_MAX, TimeUnit.SECONDS)) {
                 throw new IllegalStateException("only " + joined.availablePermits() + " consumers received messages");
             }
-            var unused = joined.tryAcquire(CONSUMERS / 4, 1, TimeUnit.SECONDS);
+            var _ = joined.tryAcquire(CONSUMERS / 4, 1, TimeUnit.SECONDS);
             start.complete(true);
             measure();
         } finally {

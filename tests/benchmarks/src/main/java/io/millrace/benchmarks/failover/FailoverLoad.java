@@ -174,7 +174,7 @@ final class FailoverLoad {
                         attempt.call();
                         timeline.succeeded(now(), wakeUp.getCount() == 0 ? 0 : pauseNanos / 1e9);
                     }
-                    var unused = wakeUp.await(pauseNanos, TimeUnit.NANOSECONDS);
+                    var _ = wakeUp.await(pauseNanos, TimeUnit.NANOSECONDS);
                 } catch (Exception e) {
                     LockSupport.parkNanos(PAUSE.toNanos());
                 }

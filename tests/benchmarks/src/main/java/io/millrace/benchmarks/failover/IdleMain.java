@@ -178,7 +178,7 @@ public final class IdleMain implements Callable<Integer> {
             try (var producer = producer()) {
                 write(producer, active);
                 for (TopicPartition partition : idle.subList((run - 1) * FIRST_WRITES, run * FIRST_WRITES)) {
-                    var unused = producer.partitionsFor(partition.topic());
+                    var _ = producer.partitionsFor(partition.topic());
                     Future<Long> delivery = consumer.nextDeliveryNanos(partition);
                     long startNanos = System.nanoTime();
                     write(producer, List.of(partition));
@@ -310,7 +310,7 @@ public final class IdleMain implements Callable<Integer> {
 
         /** Throws if the consumer has failed. */
         void check() {
-            var unused = polling.getNow(null);
+            var _ = polling.getNow(null);
         }
 
         @Override

@@ -167,7 +167,7 @@ public final class StartupMain implements Callable<Integer> {
             addPartitions(settings);
         }
         try (var producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {
-            var unused = producer.partitionsFor(TOPIC); // Unlike a send, this throws if no broker responds.
+            var _ = producer.partitionsFor(TOPIC); // Unlike a send, this throws if no broker responds.
             writeToAll(producer);
             String phase = run == 0 ? "setup" : mode.name().toLowerCase(Locale.ROOT);
             ObjDoubleConsumer<String> record = recorder(phase, system, run);
@@ -211,7 +211,7 @@ public final class StartupMain implements Callable<Integer> {
                     .toList();
             ObjDoubleConsumer<String> record = recorder(run == 0 ? "warm-up" : "topics", system, run);
             try (Admin admin = Admin.create(settings)) {
-                var unused = admin.listTopics().names().get();
+                var _ = admin.listTopics().names().get();
                 awaitQuiet(cluster);
                 long startNanos = System.nanoTime();
                 admin.createTopics(names.stream()

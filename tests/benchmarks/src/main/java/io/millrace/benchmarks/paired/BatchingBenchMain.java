@@ -269,7 +269,7 @@ final class BatchingBenchMain extends PairedBench {
         Map<String, Double> figures;
         QueueSettings settings = QueueSettings.DEFAULT.withPrefetch(prefetch);
         try (QueueConsumer queue = client.queue(group, List.of(BACKLOG), settings)) {
-            var unused = queue.processAsync(message -> remaining.countDown());
+            var _ = queue.processAsync(message -> remaining.countDown());
             Await.until("the first message", () -> remaining.getCount() < BACKLOG_RECORDS);
             long before = remaining.getCount();
             long startNanos = System.nanoTime();
@@ -346,7 +346,7 @@ final class BatchingBenchMain extends PairedBench {
         public void send(long number, Acknowledgement acknowledgement) {
             long id = ids.incrementAndGet(); // The numbers start again in each run.
             inFlight.put(id, acknowledgement);
-            var unused = publisher.apply(new Event(id, value(id).toUtf8())).whenComplete((result, failure) -> {
+            var _ = publisher.apply(new Event(id, value(id).toUtf8())).whenComplete((result, failure) -> {
                 if (failure != null && inFlight.remove(id) != null) {
                     acknowledgement.completed(failure);
                 }

@@ -318,7 +318,7 @@ final class FairnessBenchMain extends PairedBench {
                                 ByteBuffer.allocate(Long.BYTES)
                                         .putLong(dueNanos)
                                         .array());
-                var unused = producer.send(probe); // After a failure, await() times out.
+                var _ = producer.send(probe); // After a failure, await() times out.
             }
         }
 
@@ -372,7 +372,7 @@ final class FairnessBenchMain extends PairedBench {
         AtomicReference<Exception> failure = new AtomicReference<>();
         try (var producer = producer()) {
             for (int i = 0; i < count; i++) {
-                var unused = producer.send(jobs.apply(i), (metadata, thrown) -> failure.compareAndSet(null, thrown));
+                var _ = producer.send(jobs.apply(i), (metadata, thrown) -> failure.compareAndSet(null, thrown));
             }
         }
         if (failure.get() != null) {

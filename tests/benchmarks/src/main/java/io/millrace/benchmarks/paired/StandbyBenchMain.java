@@ -122,7 +122,7 @@ final class StandbyBenchMain extends PairedBench {
         CompletableFuture<Void> outcome = new CompletableFuture<>();
         try (Producer producer = primary.client().newProducer()) {
             for (long number = 0; number < megabytes * 1_000_000L / RECORD_BYTES; number++) {
-                var unused = producer.send(keyedRecord(number)).whenComplete((written, failure) -> {
+                var _ = producer.send(keyedRecord(number)).whenComplete((written, failure) -> {
                     if (failure != null) {
                         outcome.completeExceptionally(failure);
                     }
@@ -271,7 +271,7 @@ final class StandbyBenchMain extends PairedBench {
                     LockSupport.parkNanos(dueNanos - System.nanoTime());
                     producer.inTransaction(transaction -> {
                         for (int i = 0; i < records; i++) {
-                            var unused = transaction.send(keyedRecord(keys.incrementAndGet()));
+                            var _ = transaction.send(keyedRecord(keys.incrementAndGet()));
                         }
                     });
                     committed.incrementAndGet();

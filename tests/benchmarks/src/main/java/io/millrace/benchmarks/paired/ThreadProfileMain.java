@@ -99,7 +99,7 @@ final class ThreadProfileMain extends PairedBench {
                 .toList();
         closeLater(new PollingThread(() -> producers.forEach(producer -> producer.close(Duration.ZERO)), wait -> {
             for (var producer : producers) {
-                var unused = producer.send(
+                var _ = producer.send(
                         new ProducerRecord<>(TOPIC, ThreadLocalRandom.current().nextInt(), value));
             }
         }));

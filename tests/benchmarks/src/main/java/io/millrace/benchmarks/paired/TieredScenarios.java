@@ -94,7 +94,7 @@ final class TieredScenarios implements AutoCloseable {
         long before = sum(topic, partition -> partition.highWatermark().orElseThrow());
         double cpuBefore = cpuSeconds();
         long startNanos = System.nanoTime();
-        var unused = produce(topic, WRITE_PARTITIONS, 0);
+        var _ = produce(topic, WRITE_PARTITIONS, 0);
         double writeSeconds = secondsSince(startNanos);
         long backlog = sum(topic, TieredScenarios::backlogBytes);
         await("the uploads have caught up", () -> sum(topic, TieredScenarios::backlogBytes) == 0);

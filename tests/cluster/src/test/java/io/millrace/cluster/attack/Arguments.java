@@ -45,7 +45,7 @@ final class Arguments {
     static Set<Dimension> dimensionsOf(Call call) {
         Arguments all = new Arguments(RequestRules.of(call.name()), Shape.SMALLEST, Map.of());
         all.omitsOptionalFields = false;
-        var unused = call.encode(all);
+        var _ = call.encode(all);
         return all.dimensions;
     }
 

@@ -82,7 +82,7 @@ final class EscapeAttempts {
         }
         expireInto("bob.tuned", "eve.loot");
         QueueConsumer consumer = bob.queue("bob.tuned", "bob.secrets");
-        var unused = consumer.receiveAsync(1);
+        var _ = consumer.receiveAsync(1);
         consumer.ready().join();
     }
 

@@ -175,7 +175,7 @@ class TenantIsolationTest {
                 .forEach(i -> eve.routes().create("eve.filter" + i, "eve.letters", "eve.matches", COSTLY_FILTER));
         try (Producer producer = eve.newProducer()) {
             for (int i = 0; i < 2_000; i++) {
-                var unused = producer.send(ProducerRecord.of("eve.letters", Bytes.utf8("ж".repeat(2_500)), Bytes.EMPTY)
+                var _ = producer.send(ProducerRecord.of("eve.letters", Bytes.utf8("ж".repeat(2_500)), Bytes.EMPTY)
                         .withPartition(i % 4));
             }
         }

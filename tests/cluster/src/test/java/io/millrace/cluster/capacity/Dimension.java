@@ -240,7 +240,7 @@ abstract class Dimension implements AutoCloseable {
         @Override
         void assertFirstApplicationWorks() {
             firstProducer.beginTransaction();
-            var unused = firstProducer.send(new ProducerRecord<>(topic.name(), "value"));
+            var _ = firstProducer.send(new ProducerRecord<>(topic.name(), "value"));
             firstProducer.commitTransaction();
         }
 

@@ -78,7 +78,7 @@ final class OperatorLoad implements AutoCloseable {
                 problems.add(e.toString());
             }
         };
-        var unused = threads.scheduleWithFixedDelay(guarded, 0, seconds, TimeUnit.SECONDS);
+        var _ = threads.scheduleWithFixedDelay(guarded, 0, seconds, TimeUnit.SECONDS);
     }
 
     private void useTopic() throws IOException {

@@ -36,7 +36,7 @@ final class ResourceUsage implements AutoCloseable {
     void start(long runMillis) {
         for (int i = 1; i <= SAMPLES; i++) {
             long seconds = runMillis / 1_000 * i / SAMPLES;
-            var unused = timer.schedule(
+            var _ = timer.schedule(
                     () -> rows.add("%8d %s".formatted(seconds, sample(seconds))), seconds, TimeUnit.SECONDS);
         }
     }

@@ -105,7 +105,7 @@ class CommitsInSeriesTest {
         try (QueueConsumer queue = openQueue("busy", EventBus.DEFAULT_QUEUE_SETTINGS);
                 Producer producer = client.newProducer()) {
             Files.createFile(fsync.slow());
-            var unused = queue.processAsync(message -> commits.add(commitsSinceSending(message)));
+            var _ = queue.processAsync(message -> commits.add(commitsSinceSending(message)));
             var sending = sender.scheduleAtFixedRate(
                     () -> send(producer, "busy", "key-" + System.nanoTime()), 0, 20, TimeUnit.MILLISECONDS);
             Await.until("the events have been handled", () -> commits.size() >= 500);
@@ -129,7 +129,7 @@ class CommitsInSeriesTest {
             IntStream.range(0, 12).forEach(i -> send(producer, "jobs", "key-" + i));
             producer.flush();
             Files.createFile(fsync.slow());
-            var unused = queue.processAsync(message -> handledNanos.add(System.nanoTime()));
+            var _ = queue.processAsync(message -> handledNanos.add(System.nanoTime()));
             Await.until("the jobs have been handled", () -> handledNanos.size() == 12);
         }
 
@@ -150,8 +150,7 @@ class CommitsInSeriesTest {
             producer.flush();
             Files.createFile(fsync.slow());
             long startNanos = System.nanoTime();
-            var unused =
-                    queue.processAsync(message -> offsets.add(message.record().offset()));
+            var _ = queue.processAsync(message -> offsets.add(message.record().offset()));
             Await.until("the events have been handled", () -> offsets.size() >= count);
 
             double commits = commitsIn(System.nanoTime() - startNanos);
@@ -170,7 +169,7 @@ class CommitsInSeriesTest {
     }
 
     private static void send(Producer producer, String topic, String key) {
-        var unused = producer.send(ProducerRecord.of(topic, Bytes.utf8(key), Bytes.utf8("" + System.nanoTime())));
+        var _ = producer.send(ProducerRecord.of(topic, Bytes.utf8(key), Bytes.utf8("" + System.nanoTime())));
     }
 
     private static double commitsSinceSending(QueueMessage message) {

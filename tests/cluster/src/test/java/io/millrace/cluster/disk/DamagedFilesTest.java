@@ -405,7 +405,7 @@ class DamagedFilesTest {
         synchronized (embedded) {
             Broker broker = Broker.start(settings);
             embedded.add(broker);
-            var unused = broker.whenTerminated().thenAcceptAsync(termination -> {
+            var _ = broker.whenTerminated().thenAcceptAsync(termination -> {
                 synchronized (embedded) {
                     if (termination.kind() == Broker.Termination.Kind.DIRECTORY_RESTART && embedded.remove(broker)) {
                         run(settings);

@@ -82,7 +82,7 @@ public final class GroupMemberMain {
                 }
             }));
             consumer.subscribe(List.of(topic), new Listener(consumer));
-            var unused = timer.scheduleWithFixedDelay(
+            var _ = timer.scheduleWithFixedDelay(
                     () -> consumer.commitAsync(Map.copyOf(next), (offsets, failure) -> {
                         if (failure == null) {
                             committed(offsets);

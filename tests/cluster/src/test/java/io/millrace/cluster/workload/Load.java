@@ -92,8 +92,7 @@ public final class Load implements AutoCloseable {
             while (!stopping) {
                 LockSupport.parkNanos(nextSendNanos - System.nanoTime());
                 int number = values.count();
-                var unused = producer.send(
-                                ProducerRecord.of(TOPIC, values.next()).withPartition(partition))
+                var _ = producer.send(ProducerRecord.of(TOPIC, values.next()).withPartition(partition))
                         .whenComplete((position, failure) -> {
                             if (failure == null) {
                                 values.acknowledged(number, position.offset());

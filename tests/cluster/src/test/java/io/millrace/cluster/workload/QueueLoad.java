@@ -158,7 +158,7 @@ public final class QueueLoad implements AutoCloseable {
     private void produce() {
         try (Producer producer = client.newProducer()) {
             for (long id = 0; !stopping; id++) {
-                var unused = producer.send(record(JOBS, id / 3 % KEYS, id)); // the audit reads the topic back
+                var _ = producer.send(record(JOBS, id / 3 % KEYS, id)); // the audit reads the topic back
                 if ((id + 1) % JOBS_PER_BURST == 0) {
                     pause();
                 }
@@ -187,7 +187,7 @@ public final class QueueLoad implements AutoCloseable {
         long settledAt = clock.incrementAndGet();
         requestsInFlight.incrementAndGet();
         CompletableFuture<Void> result = rejects ? message.reject("poison") : fails ? message.release() : message.ack();
-        var unused = result.whenComplete((done, thrown) -> {
+        var _ = result.whenComplete((done, thrown) -> {
             deliveries.add(new Delivery(id, receivedAt, settledAt, !rejects && !fails, thrown == null));
             requestsInFlight.decrementAndGet();
         });
@@ -199,7 +199,7 @@ public final class QueueLoad implements AutoCloseable {
             long id = next;
             Instant due = Instant.ofEpochMilli(System.currentTimeMillis() + id * 737 % 3_000);
             requestsInFlight.incrementAndGet();
-            var unused = client.scheduler()
+            var _ = client.scheduler()
                     .schedule(record(DELAYED, due.toEpochMilli(), id), due)
                     .thenRun(() -> scheduled.add(id))
                     .whenComplete((done, thrown) -> requestsInFlight.decrementAndGet());

@@ -226,7 +226,7 @@ public final class Transfers implements AutoCloseable {
 
     /** Sends a record and ignores the result, because the audit uses only what it reads back. */
     public static void send(Producer producer, String topic, int partition, String value) {
-        var unused = producer.send(ProducerRecord.of(topic, Bytes.utf8(value)).withPartition(partition));
+        var _ = producer.send(ProducerRecord.of(topic, Bytes.utf8(value)).withPartition(partition));
     }
 
     public static long highWatermark(MillraceClient client, String topic, int partition) {

@@ -72,7 +72,7 @@ class PassivePrimaryTest {
     private static void backUp(MillraceClient client, Path directory) throws IOException {
         try (BackupDirectory backup = BackupDirectory.at(directory.toString())) {
             var progress = new TransferProgress(CopyListener.NONE, Long.MAX_VALUE);
-            var unused = new BackupRun(client, backup, CopyListener.NONE, progress, Duration.ofSeconds(30)).run();
+            var _ = new BackupRun(client, backup, CopyListener.NONE, progress, Duration.ofSeconds(30)).run();
         }
     }
 

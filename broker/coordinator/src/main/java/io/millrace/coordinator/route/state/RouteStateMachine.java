@@ -350,31 +350,36 @@ public final class RouteStateMachine
             return;
         }
         route.denial = "";
-        if (result instanceof StepResult.Failed failed) {
-            task.problem = failed.problem();
-            return;
-        } else if (result instanceof StepResult.Measured measured) {
-            task.endOffset = measured.endOffset();
-            if (route.definition.getPaused() && !task.hasPendingWrite()) {
+        switch (result) {
+            case StepResult.Failed failed -> {
+                task.problem = failed.problem();
+                return;
+            }
+            case StepResult.Measured measured -> {
+                task.endOffset = measured.endOffset();
+                if (route.definition.getPaused() && !task.hasPendingWrite()) {
+                    task.problem = "";
+                }
+            }
+            case StepResult.Scanned scan -> {
                 task.problem = "";
+                task.endOffset = scan.endOffset();
+                if (route.writeBytes > 0
+                        && bytesOfWrite(scan.selected().size(), scan.rejections())
+                                > writeBytes.available(route.owner())) {
+                    return; // The next tick repeats the scan. Without memory, a route writes one partition at a time.
+                }
+                // A scan that was in flight at the pause is discarded, so that no write starts after the pause.
+                if (!route.definition.getPaused() && scan.nextOffset() > task.progress.getNextOffset()) {
+                    recordScan(route, task, scan);
+                }
             }
-        } else if (result instanceof StepResult.Scanned scan) {
-            task.problem = "";
-            task.endOffset = scan.endOffset();
-            if (route.writeBytes > 0
-                    && bytesOfWrite(scan.selected().size(), scan.rejections()) > writeBytes.available(route.owner())) {
-                return; // The next tick repeats the scan. Without memory, a route writes one partition at a time.
+            case StepResult.Copied copied -> {
+                task.problem = "";
+                Progress.Builder done = task.progress.toBuilder().clearPendingDeltas();
+                appendProgress(route, done.clearRejections().clearTargetPartitions(), copied.counts());
             }
-            // A scan that was in flight at the pause is discarded, so that no write starts after the pause.
-            if (!route.definition.getPaused() && scan.nextOffset() > task.progress.getNextOffset()) {
-                recordScan(route, task, scan);
-            }
-        } else if (result instanceof StepResult.Copied copied) {
-            task.problem = "";
-            Progress.Builder done = task.progress.toBuilder().clearPendingDeltas();
-            appendProgress(route, done.clearRejections().clearTargetPartitions(), copied.counts());
-        } else {
-            throw new IllegalStateException("unexpected result: " + result);
+            default -> throw new IllegalStateException("unexpected result: " + result);
         }
         advance(route, task);
     }

@@ -501,14 +501,12 @@ public final class SchedulerStateMachine
     @Override
     public StateChange<KeyedRecord<StoredSchedulerRecord>, SchedulerReply> effectEnded(
             Effect.Result result, long nowMillis) {
-        if (result instanceof SchedulerEffect.Written written) {
-            onWritten(written);
-        } else if (result instanceof SchedulerEffect.WriteFailed failed) {
-            deliveries.endAttempt(failed.number(), clock.lowerMillis() + RETRY_MILLIS);
-        } else if (result instanceof SchedulerEffect.Copied copied) {
-            onCopied(copied);
-        } else {
-            throw new IllegalStateException("unexpected result: " + result);
+        switch (result) {
+            case SchedulerEffect.Written written -> onWritten(written);
+            case SchedulerEffect.WriteFailed failed ->
+                deliveries.endAttempt(failed.number(), clock.lowerMillis() + RETRY_MILLIS);
+            case SchedulerEffect.Copied copied -> onCopied(copied);
+            default -> throw new IllegalStateException("unexpected result: " + result);
         }
         return expire(nowMillis);
     }

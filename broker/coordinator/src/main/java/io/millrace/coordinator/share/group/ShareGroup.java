@@ -153,19 +153,16 @@ final class ShareGroup {
     }
 
     void onResult(ShareResult result) {
-        if (result instanceof ShareResult.Scanned scanned) {
-            scans.onScanned(scanned);
-        } else if (result instanceof ShareResult.StoreUnavailable outage) {
-            scans.onStoreUnavailable(outage);
-        } else if (result instanceof ShareResult.Postponed postponed) {
-            postponedScans.add(postponed.effectId());
-            checkAtMillis = Math.min(checkAtMillis, context.nowMillis() + POSTPONE_MILLIS);
-        } else if (result instanceof ShareResult.DeadLettersWritten written) {
-            deadLetters.onWritten(written);
-        } else if (result instanceof ShareResult.DeadLettersFailed failed) {
-            deadLetters.onFailed(failed);
-        } else {
-            throw new IllegalStateException("unexpected result: " + result);
+        switch (result) {
+            case ShareResult.Scanned scanned -> scans.onScanned(scanned);
+            case ShareResult.StoreUnavailable outage -> scans.onStoreUnavailable(outage);
+            case ShareResult.Postponed postponed -> {
+                postponedScans.add(postponed.effectId());
+                checkAtMillis = Math.min(checkAtMillis, context.nowMillis() + POSTPONE_MILLIS);
+            }
+            case ShareResult.DeadLettersWritten written -> deadLetters.onWritten(written);
+            case ShareResult.DeadLettersFailed failed -> deadLetters.onFailed(failed);
+            default -> throw new IllegalStateException("unexpected result: " + result);
         }
     }
 

@@ -83,7 +83,7 @@ public final class CircuitBreaker {
         FlowIndex flows = state.index().flows;
         Comparator<Flow> inTurn = Comparator.<Flow, Boolean>comparing(flow -> flow.key.name.compareTo(probedKey) < 0)
                 .thenComparing(flow -> flow.key.name)
-                .thenComparing(flow -> -flow.level);
+                .thenComparingInt(flow -> -flow.level);
         Optional<ReadAhead> next = flows.levels.stream()
                 .flatMap(level -> level.ready.stream())
                 .filter(flow -> !flow.key.name.equals(probedKey))

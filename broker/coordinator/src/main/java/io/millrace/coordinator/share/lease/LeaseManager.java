@@ -134,7 +134,7 @@ public final class LeaseManager {
         }
         // A replaced request returns only when its wait times out. Otherwise, two streams of one member would replace
         // each other's requests in a busy loop.
-        var unused = waiters.removeIf(request.memberId(), request::replaces);
+        var _ = waiters.removeIf(request.memberId(), request::replaces);
 
         activeMillis.keySet().retainAll(state.cursors.keySet());
         ShareReply.Acquired acquired = lease(request);

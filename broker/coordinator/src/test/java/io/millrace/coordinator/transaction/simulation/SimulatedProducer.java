@@ -206,7 +206,7 @@ final class SimulatedProducer {
                             producer.epoch(),
                             protocol == Protocol.PLAIN ? RecordBatch.NO_SEQUENCE : sequence);
             for (int i = 0; i < count; i++) {
-                var unused = builder.tryAppend(0, null, Bytes.utf8(checker.newPart(attempt)), List.of());
+                var _ = builder.tryAppend(0, null, Bytes.utf8(checker.newPart(attempt)), List.of());
             }
             Bytes batch = builder.build();
             write(

@@ -151,7 +151,7 @@ final class TransactionSimulation {
                 () -> transactions.handle(forceAbortCommand(network.pick(IDS), NO_SPARE), reply -> {}));
         network.faultEvery(300, this::checkForOrphans);
         RecordBatchBuilder builder = new RecordBatchBuilder(1_024);
-        var unused = builder.tryAppend(0, null, Bytes.utf8(TransactionChecker.NOT_IN_A_TRANSACTION), List.of());
+        var _ = builder.tryAppend(0, null, Bytes.utf8(TransactionChecker.NOT_IN_A_TRANSACTION), List.of());
         Bytes plain = builder.build();
         network.faultEvery(200, () -> network.pick(partitions).produce(plain, 0, committed -> {}));
     }

@@ -496,7 +496,7 @@ public final class ControllerClient {
             Duration remaining = Duration.ofNanos(deadlineNanos - System.nanoTime());
             long controllerTimeoutMillis = Math.max(
                     remaining.toMillis() / 2, remaining.minus(TIMEOUT_MARGIN).toMillis());
-            var unused = AskPattern.<ControllerCommand, ControllerReply>ask(
+            var _ = AskPattern.<ControllerCommand, ControllerReply>ask(
                             controller,
                             replyTo -> {
                                 latest.set(replyTo);
@@ -525,7 +525,7 @@ public final class ControllerClient {
                 return;
             }
             // Check twice, because a response sent just before the first check may still be in flight.
-            var unused = hasNoSuchRequest(attempt)
+            var _ = hasNoSuchRequest(attempt)
                     .thenCompose(ignored -> hasNoSuchRequest(attempt))
                     .thenAccept(ignored -> {
                         if (latest.compareAndSet(attempt, null)) {

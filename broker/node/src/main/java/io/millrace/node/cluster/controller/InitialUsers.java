@@ -63,7 +63,7 @@ public final class InitialUsers {
         if (!isPending(metadata.get())) {
             return;
         }
-        var unused = controller
+        var _ = controller
                 .changeSecurity(new SecurityChange.CreateInitialUsers(users), "", ATTEMPT_TIMEOUT)
                 .exceptionally(thrown -> {
                     LOG.info(

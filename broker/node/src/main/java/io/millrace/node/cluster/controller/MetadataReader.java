@@ -37,7 +37,7 @@ public final class MetadataReader {
     }
 
     private void requestIndex(CompletableFuture<ClusterMetadata> result) {
-        var unused = AskPattern.<ReplicaMessage, ReadOutcome>ask(
+        var _ = AskPattern.<ReplicaMessage, ReadOutcome>ask(
                         replica, MetadataReplica.ReadIndex::new, Backoff.FAULT.delay(), system.scheduler())
                 .whenComplete((outcome, thrown) -> {
                     if (outcome instanceof ReadOutcome.Ready ready) {

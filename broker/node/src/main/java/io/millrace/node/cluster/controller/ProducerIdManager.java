@@ -93,7 +93,7 @@ public final class ProducerIdManager {
             }
             refill = started;
         }
-        var unused = allocation.get().whenComplete((block, thrown) -> completeRefill(started, block, thrown));
+        var _ = allocation.get().whenComplete((block, thrown) -> completeRefill(started, block, thrown));
         return started;
     }
 

@@ -108,22 +108,29 @@ public final class Registrar extends AbstractBehavior<Registrar.Command> {
 
     private Behavior<Command> onReplied(Replied message) {
         ControllerReply reply = message.reply();
-        if (reply instanceof ControllerReply.BrokerRegistered registered) {
-            listener.tell(new Registered(registered.metadataIndex()));
-            return Behaviors.stopped();
-        } else if (reply instanceof ControllerReply.WrongCluster wrong) {
-            return refuse(
-                    "this broker's data belongs to cluster " + wrong.actual() + ", but the brokers found are cluster "
-                            + wrong.expected() + ": check millrace.data-dir and millrace.cluster.seeds");
-        } else if (reply instanceof ControllerReply.BrokerIdTaken taken) {
-            return onIdTaken(taken);
-        } else if (reply instanceof ControllerReply.Failed failed
-                && failed.error() instanceof RequestError.InvalidRequest invalid) {
-            return refuse("the controller rejected this broker: " + invalid.problem());
-        } else if (reply instanceof ControllerReply.Unavailable unavailable) {
-            return retry(unavailable.problem());
-        } else {
-            return retry("the outcome of the registration is unknown");
+        switch (reply) {
+            case ControllerReply.BrokerRegistered registered -> {
+                listener.tell(new Registered(registered.metadataIndex()));
+                return Behaviors.stopped();
+            }
+            case ControllerReply.WrongCluster wrong -> {
+                return refuse("this broker's data belongs to cluster " + wrong.actual()
+                        + ", but the brokers found are cluster " + wrong.expected()
+                        + ": check millrace.data-dir and millrace.cluster.seeds");
+            }
+            case ControllerReply.BrokerIdTaken taken -> {
+                return onIdTaken(taken);
+            }
+            case ControllerReply.Failed failed
+            when failed.error() instanceof RequestError.InvalidRequest invalid -> {
+                return refuse("the controller rejected this broker: " + invalid.problem());
+            }
+            case ControllerReply.Unavailable unavailable -> {
+                return retry(unavailable.problem());
+            }
+            default -> {
+                return retry("the outcome of the registration is unknown");
+            }
         }
     }
 

@@ -79,7 +79,7 @@ public final class AkkaMembers {
         others.clear();
         for (Member member : cluster.state().getMembers()) {
             if (!member.uniqueAddress().equals(cluster.selfUniqueAddress())) {
-                others.put(known.computeIfAbsent(member.uniqueAddress(), unused -> incarnationOf(member)), member);
+                others.put(known.computeIfAbsent(member.uniqueAddress(), _ -> incarnationOf(member)), member);
             }
         }
         downed.retainAll(others.keySet());

@@ -80,7 +80,7 @@ public final class ProgressMonitor implements AutoCloseable {
         this.timeout = timeout;
         this.onServingChanged = onServingChanged;
         this.rules = new WithdrawalRules(timeout.toMillis());
-        var unused = PeriodicTask.retrying("disk-probe", this::probeDisk)
+        var _ = PeriodicTask.retrying("disk-probe", this::probeDisk)
                 .start(threads, timeout.dividedBy(PROBES_PER_TIMEOUT));
         var unusedToo =
                 PeriodicTask.retrying("progress-check", this::step).start(threads, Duration.ZERO, STEP_INTERVAL);

@@ -159,18 +159,17 @@ public final class AuditLog {
     }
 
     private static void addDetail(ObjectNode fields, String name, Object value, int elementsMax) {
-        if (value instanceof Boolean flag) {
-            fields.put(name, flag);
-        } else if (value instanceof Number number) {
-            fields.put(name, number.longValue());
-        } else if (value instanceof Collection<?> elements) {
-            ArrayNode array = fields.putArray(name);
-            elements.stream().limit(elementsMax).forEach(element -> array.add(detail(element)));
-            if (elements.size() > elementsMax) {
-                array.add("... (" + elements.size() + " elements)");
+        switch (value) {
+            case Boolean flag -> fields.put(name, flag);
+            case Number number -> fields.put(name, number.longValue());
+            case Collection<?> elements -> {
+                ArrayNode array = fields.putArray(name);
+                elements.stream().limit(elementsMax).forEach(element -> array.add(detail(element)));
+                if (elements.size() > elementsMax) {
+                    array.add("... (" + elements.size() + " elements)");
+                }
             }
-        } else {
-            fields.put(name, detail(value));
+            default -> fields.put(name, detail(value));
         }
     }
 

@@ -72,7 +72,7 @@ final class AttemptQueue {
     }
 
     private void start(String source, Attempt attempt) {
-        var unused = CompletableFuture.supplyAsync(attempt.check(), executor)
+        var _ = CompletableFuture.supplyAsync(attempt.check(), executor)
                 .thenCompose(stage -> stage)
                 .whenComplete((session, thrown) -> {
                     startNext(source, attempt);

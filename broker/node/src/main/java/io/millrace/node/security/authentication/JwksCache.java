@@ -59,7 +59,7 @@ final class JwksCache {
         Loaded last = loaded;
         long now = nanoTime.getAsLong();
         if (now - last.nanos() >= REFRESH_AFTER.toNanos() && mayLoad(now)) {
-            var unused = load();
+            var _ = load();
         }
         return last.keys();
     }

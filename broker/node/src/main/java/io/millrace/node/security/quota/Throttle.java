@@ -151,7 +151,7 @@ public final class Throttle {
 
     /** Takes back the charge for a request that had no effect. */
     public void refund(long bytes) {
-        var unused = settle(bytes, 0);
+        var _ = settle(bytes, 0);
     }
 
     /** Returns the error for a request that cannot wait. */

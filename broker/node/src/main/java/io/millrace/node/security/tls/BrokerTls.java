@@ -106,7 +106,7 @@ public final class BrokerTls implements AutoCloseable {
             BrokerTls tls = new BrokerTls(files, settings.brokerId(), settings.clientListener(), settings.dataDir());
             tls.selectProvider();
             tls.logLoaded();
-            var unused = PeriodicTask.retrying("tls-reload", tls::reload).start(tls.reloader, files.reloadInterval());
+            var _ = PeriodicTask.retrying("tls-reload", tls::reload).start(tls.reloader, files.reloadInterval());
             var unusedToo = PeriodicTask.retrying("revocation-check", tls.revocations::refresh)
                     .start(tls.reloader, Duration.ZERO, Duration.ofMillis(REVOCATION_CHECK_MILLIS));
             return tls;
@@ -170,7 +170,7 @@ public final class BrokerTls implements AutoCloseable {
     public SSLEngine newClientPortEngine() {
         return newBoringSslEngine(Role.CLIENT_PORT, null, -1).orElseGet(() -> {
             SSLEngine engine = newServerEngine();
-            engine.setHandshakeApplicationProtocolSelector((unused, offered) -> offered.contains(HTTP2) ? HTTP2 : "");
+            engine.setHandshakeApplicationProtocolSelector((_, offered) -> offered.contains(HTTP2) ? HTTP2 : "");
             return engine;
         });
     }

@@ -112,7 +112,7 @@ class ControllerClientTest {
 
     @Test
     void retryDoesNotDeleteRecreatedTopic() {
-        var unused = client.delete("orders", LONG);
+        var _ = client.delete("orders", LONG);
         assertThat(next().idMax()).as("the first attempt accepts any topic id").isZero();
         appliedIndex.set(105); // the topic is deleted and recreated
 

@@ -58,7 +58,7 @@ class ProducerIdManagerTest {
 
     @Test
     void reservedBlockIsIssuedWhileTheMetadataGroupIsUnavailable() {
-        var unused = ids.reserveBlock();
+        var _ = ids.reserveBlock();
         allocations.remove().complete(new ProducerIdManager.Block(7_000, 2));
         assertThat(ids.reserveBlock()).isCompleted();
         assertThat(allocations).isEmpty();

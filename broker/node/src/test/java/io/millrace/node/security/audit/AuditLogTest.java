@@ -67,7 +67,7 @@ class AuditLogTest {
     void rejectedChangeListsOnlyItsFirstArguments() {
         Map<String, ?> details = Map.of("settings", Collections.nCopies(1_000, "x".repeat(1_000)));
         for (AuditLog.Outcome outcome : List.of(AuditLog.Outcome.FAILURE, AuditLog.Outcome.SUCCESS)) {
-            var unused = audit.change(
+            var _ = audit.change(
                     Principal.user("bob"),
                     CLIENT,
                     "alter-topic",
@@ -85,7 +85,7 @@ class AuditLogTest {
     void changesAreNeverDroppedAndClientTextIsBoundedAndEscaped() throws Exception {
         String hostile = "\"}\n{\"event\":\"forged\"" + "x".repeat(10_000);
         for (int i = 0; i < 2 * ALLOWANCE; i++) {
-            var unused = audit.change(
+            var _ = audit.change(
                     Principal.user("bob"),
                     CLIENT,
                     "create-topic",

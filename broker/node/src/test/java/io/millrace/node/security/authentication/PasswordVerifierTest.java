@@ -77,7 +77,7 @@ class PasswordVerifierTest {
     void floodIsBoundedAndSparesCachedUsersAndOtherAddresses() {
         assertThat(verify("alice", PASSWORD, 1)).isCompleted();
         for (int i = 0; i < AttemptQueue.ATTEMPTS_PER_SOURCE_MAX; i++) {
-            var unused = verify("alice", "guess " + i, 1);
+            var _ = verify("alice", "guess " + i, 1);
         }
         var excess = verify("alice", "one more", 1);
 

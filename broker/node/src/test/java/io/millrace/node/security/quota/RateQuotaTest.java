@@ -66,7 +66,7 @@ class RateQuotaTest {
         List<Integer> admitted = new ArrayList<>();
         for (int i = 0; i < 1_000; i++) {
             int index = i;
-            var unused = enqueue(ALICE, 100, LONG_WAIT_MILLIS).thenRun(() -> admitted.add(index));
+            var _ = enqueue(ALICE, 100, LONG_WAIT_MILLIS).thenRun(() -> admitted.add(index));
         }
 
         time.advance(10_050);
@@ -155,7 +155,7 @@ class RateQuotaTest {
         incurDebtOfSeconds(BOB, 100);
 
         assertThatThrownBy(() -> IntStream.range(0, 64).forEach(i -> {
-                    var unused = enqueue(ALICE, 1 << 20, LONG_WAIT_MILLIS);
+                    var _ = enqueue(ALICE, 1 << 20, LONG_WAIT_MILLIS);
                 }))
                 .isInstanceOfSatisfying(
                         ApiException.class,

@@ -437,7 +437,7 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
         }
         try {
             Tenant tenant = Tenant.current();
-            var unused = method.handler()
+            var _ = method.handler()
                     .handle(request.withEntity(entity.get()), caller, account, ended)
                     .thenAccept(result -> response.send(result, method.reservesResponseMemory(), tenant))
                     .exceptionally(this::failFromAnyThread);

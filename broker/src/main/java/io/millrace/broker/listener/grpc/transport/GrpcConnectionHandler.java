@@ -141,7 +141,7 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
     /** Sends GOAWAY, and closes the connection after its last call. Thread-safe. */
     void drain() {
         execute(() -> {
-            var unused = context().channel().close();
+            var _ = context().channel().close();
         });
     }
 
@@ -293,7 +293,7 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
             client.close(CloseCause.RECEIVE_TIMEOUT, "it did not acknowledge an HTTP/2 ping");
         } else if (!pingSent && silentNanos >= PING_AFTER.toNanos()) {
             pingSent = true;
-            var unused = encoder().writePing(context(), false, 0, context().newPromise());
+            var _ = encoder().writePing(context(), false, 0, context().newPromise());
             flushSoon();
         }
     }
@@ -314,7 +314,7 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
             closeAfterFailure(cause);
             return;
         }
-        var unused = goAway(
+        var _ = goAway(
                 current,
                 connection().remote().lastStreamCreated(),
                 error.error().code(),
@@ -331,7 +331,7 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
 
     private void closeAfterFailure(Throwable cause) {
         if (cause instanceof IOException || !context().channel().isActive()) {
-            var unused = context().close(); // the client has disconnected
+            var _ = context().close(); // the client has disconnected
         } else {
             LOG.log(Level.ERROR, "Unexpected failure on the gRPC connection from {}", client.id(), cause);
             client.close(CloseCause.INTERNAL_ERROR, cause.getClass().getName());

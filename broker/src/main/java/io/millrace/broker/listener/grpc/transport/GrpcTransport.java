@@ -82,7 +82,7 @@ public final class GrpcTransport implements ClientProtocol {
      *     the service's first call.
      */
     public GrpcTransport(Map<String, Supplier<List<GrpcMethod>>> services, Options options) {
-        services.forEach((name, methods) -> routes.put(name, Suppliers.memoize(() -> routesOf(methods.get()))::get));
+        services.forEach((name, methods) -> routes.put(name, Suppliers.memoize(() -> routesOf(methods.get()))));
         this.options = options;
         this.queued = new WorkBacklog("queued_grpc_calls", options.callsMax());
     }
@@ -114,7 +114,7 @@ public final class GrpcTransport implements ClientProtocol {
         GrpcConnectionHandler handler = new GrpcConnectionHandlerBuilder(this, connection, authenticator).create();
         pipeline.addLast(handler);
         connections.add(handler);
-        var unused = pipeline.channel().closeFuture().addListener(closed -> {
+        var _ = pipeline.channel().closeFuture().addListener(closed -> {
             handler.endCalls();
             connections.remove(handler);
             checkDrained();

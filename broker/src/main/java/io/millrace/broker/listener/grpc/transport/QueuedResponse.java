@@ -102,8 +102,7 @@ final class QueuedResponse implements Http2RemoteFlowController.FlowControlled {
     @Override
     public void writeComplete() {
         closeFileAfterLastWrite();
-        var unused =
-                lastWrite.addListener(new PromiseNotifier<Void, ChannelFuture>(/* logNotifyFailure= */ false, written));
+        var _ = lastWrite.addListener(new PromiseNotifier<Void, ChannelFuture>(/* logNotifyFailure= */ false, written));
     }
 
     /**
@@ -119,7 +118,7 @@ final class QueuedResponse implements Http2RemoteFlowController.FlowControlled {
     private void closeFileAfterLastWrite() {
         FileSlice file = message.file();
         if (file != null) {
-            var unused = lastWrite.addListener(done -> file.close());
+            var _ = lastWrite.addListener(done -> file.close());
         }
     }
 

@@ -154,7 +154,7 @@ final class ResponseWriter {
     private void writeHeaders(Http2Headers headers) {
         if (!finished) {
             headersWritten = true;
-            var unused = connection
+            var _ = connection
                     .encoder()
                     .writeHeaders(connection.context(), stream.id(), headers, 0, false, newWrite(() -> {}));
             connection.flushSoon();
@@ -204,13 +204,13 @@ final class ResponseWriter {
                 connection.executeLater(() -> reset(Http2Error.NO_ERROR));
             }
         });
-        var unused = connection.encoder().writeHeaders(connection.context(), stream.id(), last, 0, true, written);
+        var _ = connection.encoder().writeHeaders(connection.context(), stream.id(), last, 0, true, written);
         connection.flushSoon();
     }
 
     private void reset(Http2Error error) {
         if (stream.state() != Http2Stream.State.CLOSED) {
-            var unused = connection.resetStream(
+            var _ = connection.resetStream(
                     connection.context(),
                     stream.id(),
                     error.code(),

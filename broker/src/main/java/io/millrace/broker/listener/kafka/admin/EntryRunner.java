@@ -109,7 +109,7 @@ final class EntryRunner {
         for (int index = next.getAndIncrement(); index < count; index = next.getAndIncrement()) {
             CompletableFuture<Void> started = start.apply(index).toCompletableFuture();
             if (!started.isDone() || started.isCompletedExceptionally()) {
-                var unused = started.whenComplete((done, thrown) -> {
+                var _ = started.whenComplete((done, thrown) -> {
                     if (thrown == null) {
                         advance(worker, next, count, start);
                     } else {

@@ -38,7 +38,7 @@ record MutationQuota(Quotas quotas, KafkaRequest request, int strictVersion) {
                     if (thrown != null
                             && ApiException.unwrap(thrown) instanceof ApiException failure
                             && KafkaErrors.of(failure.error()) != Errors.REQUEST_TIMED_OUT) {
-                        var unused = quotas.chargePartitions(principal, request.clientId(), -partitions, false);
+                        var _ = quotas.chargePartitions(principal, request.clientId(), -partitions, false);
                     } else {
                         request.throttle(waitMillis);
                     }

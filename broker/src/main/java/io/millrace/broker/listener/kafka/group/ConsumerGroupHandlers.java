@@ -141,20 +141,27 @@ public final class ConsumerGroupHandlers {
      * APIs report it as stale.
      */
     private static short heartbeatError(ApiError error, ConsumerGroupHeartbeatRequestData data) {
-        if (error instanceof GroupError.InstanceIdInUse && data.memberEpoch() != 0) {
-            return Errors.FENCED_INSTANCE_ID.code();
-        } else if (error instanceof GroupError.FencedMemberEpoch) {
-            return Errors.FENCED_MEMBER_EPOCH.code();
-        } else if (error instanceof RequestError.InvalidRequest invalid) {
-            Errors code = switch (invalid.field()) {
-                case "assignor" -> Errors.UNSUPPORTED_ASSIGNOR;
-                case "pattern" -> Errors.INVALID_REGULAR_EXPRESSION;
-                case ConsumerGroupApi.PROTOCOL_FIELD -> Errors.GROUP_ID_NOT_FOUND;
-                default -> Errors.INVALID_REQUEST;
-            };
-            return code.code();
+        switch (error) {
+            case GroupError.InstanceIdInUse _
+            when data.memberEpoch() != 0 -> {
+                return Errors.FENCED_INSTANCE_ID.code();
+            }
+            case GroupError.FencedMemberEpoch _ -> {
+                return Errors.FENCED_MEMBER_EPOCH.code();
+            }
+            case RequestError.InvalidRequest invalid -> {
+                Errors code = switch (invalid.field()) {
+                    case "assignor" -> Errors.UNSUPPORTED_ASSIGNOR;
+                    case "pattern" -> Errors.INVALID_REGULAR_EXPRESSION;
+                    case ConsumerGroupApi.PROTOCOL_FIELD -> Errors.GROUP_ID_NOT_FOUND;
+                    default -> Errors.INVALID_REQUEST;
+                };
+                return code.code();
+            }
+            default -> {
+                return GroupCalls.code(error);
+            }
         }
-        return GroupCalls.code(error);
     }
 
     private CompletionStage<ConsumerGroupDescribeResponseData> describe(

@@ -93,14 +93,21 @@ final class GroupOffsetHandlers {
     }
 
     private static short partitionCode(ApiError error, boolean byId) {
-        if (error instanceof TopicError.UnknownTopic && byId) {
-            return Errors.UNKNOWN_TOPIC_ID.code();
-        } else if (error instanceof RecordError.MessageTooLarge) {
-            return Errors.OFFSET_METADATA_TOO_LARGE.code();
-        } else if (error instanceof GroupError.GroupNotEmpty) {
-            return Errors.GROUP_SUBSCRIBED_TO_TOPIC.code();
+        switch (error) {
+            case TopicError.UnknownTopic _
+            when byId -> {
+                return Errors.UNKNOWN_TOPIC_ID.code();
+            }
+            case RecordError.MessageTooLarge _ -> {
+                return Errors.OFFSET_METADATA_TOO_LARGE.code();
+            }
+            case GroupError.GroupNotEmpty _ -> {
+                return Errors.GROUP_SUBSCRIBED_TO_TOPIC.code();
+            }
+            default -> {
+                return KafkaErrors.of(error).code();
+            }
         }
-        return KafkaErrors.of(error).code();
     }
 
     CompletionStage<OffsetCommitResponseData> commit(OffsetCommitRequestData data, KafkaRequest request) {

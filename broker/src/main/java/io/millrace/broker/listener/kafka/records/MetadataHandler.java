@@ -147,7 +147,7 @@ final class MetadataHandler {
     /** Most versions have no error for a broker that is not ready. After a disconnect, a client tries another one. */
     private void requireReady(KafkaRequest request) {
         try {
-            var unused = metadata.cluster(request.context());
+            var _ = metadata.cluster(request.context());
         } catch (ApiException notReady) {
             request.closeConnection("it requested metadata, which this broker has not loaded yet");
             throw notReady;

@@ -68,7 +68,7 @@ public final class ConnectionResources {
 
     /** An open connection can read and write even if the pool is full. The number of connections limits the excess. */
     private void chargeContext() {
-        var unused = responseMemory.state().tryAdd(CONTEXT_BYTES);
+        var _ = responseMemory.state().tryAdd(CONTEXT_BYTES);
     }
 
     /** See {@link ReadContext#shortenWait}. */

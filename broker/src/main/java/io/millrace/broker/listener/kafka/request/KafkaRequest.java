@@ -127,7 +127,7 @@ public final class KafkaRequest {
 
     /** Runs an action once, when the response has been written, omitted or discarded. It must not block. */
     public void onResponseWritten(Runnable action) {
-        var unused = written.thenRun(action);
+        var _ = written.thenRun(action);
     }
 
     /** Sends no response, as for acks=0. The request is still in flight until the handler's stage completes. */

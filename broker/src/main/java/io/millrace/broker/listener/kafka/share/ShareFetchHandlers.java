@@ -151,7 +151,7 @@ final class ShareFetchHandlers {
                             .forEach(number ->
                                     session.partitions.remove(new SessionPartition(topic.topicId(), number))));
             if (session.partitions.size() > ShareSession.PARTITIONS_MAX) {
-                var unused = sessions.end(session, true, request.context());
+                var _ = sessions.end(session, true, request.context());
                 throw new RequestError.InvalidRequest(
                                 "topics",
                                 "must have at most " + ShareSession.PARTITIONS_MAX + " partitions in a session")
@@ -181,7 +181,7 @@ final class ShareFetchHandlers {
             CompletionStage<Void> done = mayAcquire
                     ? settleAndAcquire(data)
                     : wantsRecords ? settle().thenCompose(settled -> backOff(data)) : settle();
-            return done.thenApply(unused -> {
+            return done.thenApply(_ -> {
                 var response = new ShareFetchResponseData().setAcquisitionLockTimeoutMs(session.leaseMillis);
                 results.forEach((topicId, partitions) -> response.responses()
                         .add(new ShareFetchableTopicResponse()
@@ -201,7 +201,7 @@ final class ShareFetchHandlers {
                     }
                 }
             }
-            return settle().thenApply(unused -> {
+            return settle().thenApply(_ -> {
                 var response = new ShareAcknowledgeResponseData().setAcquisitionLockTimeoutMs(session.leaseMillis);
                 results.forEach((topicId, partitions) -> response.responses()
                         .add(new ShareAcknowledgeTopicResponse()

@@ -67,7 +67,7 @@ class FileResponsesTest {
 
     @AfterEach
     void disconnectingReleasesEverything() throws IOException {
-        var unused = client.channel.pipeline().firstContext().close();
+        var _ = client.channel.pipeline().firstContext().close();
         client.channel.finishAndReleaseAll();
         assertClosed(slice);
         log.close();

@@ -57,7 +57,7 @@ class GrpcTransportTest {
     @AfterEach
     void disconnectingReleasesEverything() {
         clients.forEach(each -> {
-            var unused = each.channel.pipeline().firstContext() == null
+            var _ = each.channel.pipeline().firstContext() == null
                     ? each.channel.close()
                     : each.channel.pipeline().firstContext().close();
             each.channel.finishAndReleaseAll();
@@ -258,7 +258,7 @@ class GrpcTransportTest {
         long queuedBytes = port.receiveBytes();
 
         List<ByteString> taken = new ArrayList<>();
-        var unused = port.invocations
+        var _ = port.invocations
                 .get(0)
                 .request()
                 .getDataBytes()
@@ -470,7 +470,7 @@ class GrpcTransportTest {
 
     private static List<ByteString> takeAll(Invocation invocation) {
         List<ByteString> taken = new ArrayList<>();
-        var unused = invocation.request().getDataBytes().runWith(Sink.foreach(taken::add), MATERIALIZER);
+        var _ = invocation.request().getDataBytes().runWith(Sink.foreach(taken::add), MATERIALIZER);
         return taken;
     }
 
@@ -483,7 +483,7 @@ class GrpcTransportTest {
                     return message;
                 })
                 .watchTermination((notUsed, done) -> {
-                    var unused = done.whenComplete((result, thrown) -> stopped.complete(notUsed));
+                    var _ = done.whenComplete((result, thrown) -> stopped.complete(notUsed));
                     return notUsed;
                 });
         invocation

@@ -105,27 +105,33 @@ final class Messages {
 
     /** Returns the fields that the version has. Error codes become names, and batches are decoded. */
     static JsonNode toJson(Object value, int version) throws ReflectiveOperationException {
-        if (value instanceof Message) {
-            ObjectNode object = JSON.createObjectNode();
-            for (Field field : fields(value.getClass(), version)) {
-                field.setAccessible(true);
-                Object content = field.get(value);
-                boolean isError = field.getName().matches(".*[eE]rrorCode");
-                object.set(
-                        field.getName(),
-                        toJson(isError ? Errors.forCode((Short) content).name() : content, version));
+        switch (value) {
+            case Message _ -> {
+                ObjectNode object = JSON.createObjectNode();
+                for (Field field : fields(value.getClass(), version)) {
+                    field.setAccessible(true);
+                    Object content = field.get(value);
+                    boolean isError = field.getName().matches(".*[eE]rrorCode");
+                    object.set(
+                            field.getName(),
+                            toJson(isError ? Errors.forCode((Short) content).name() : content, version));
+                }
+                return object;
             }
-            return object;
-        } else if (value instanceof Collection<?> elements) {
-            ArrayNode array = JSON.createArrayNode();
-            for (Object element : elements) {
-                array.add(toJson(element, version));
+            case Collection<?> elements -> {
+                ArrayNode array = JSON.createArrayNode();
+                for (Object element : elements) {
+                    array.add(toJson(element, version));
+                }
+                return array;
             }
-            return array;
-        } else if (value instanceof MemoryRecords records) {
-            return Batches.decode(records.buffer());
+            case MemoryRecords records -> {
+                return Batches.decode(records.buffer());
+            }
+            default -> {
+                return JSON.valueToTree(value instanceof Uuid ? value.toString() : value);
+            }
         }
-        return JSON.valueToTree(value instanceof Uuid ? value.toString() : value);
     }
 
     private static List<Field> fields(Class<?> message, int version) throws ReflectiveOperationException {

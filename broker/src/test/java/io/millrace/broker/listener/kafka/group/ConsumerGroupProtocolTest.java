@@ -94,7 +94,7 @@ class ConsumerGroupProtocolTest {
         try (var producer = new KafkaProducer<>(
                 KafkaTestClient.properties(broker.clientPort()), new StringSerializer(), new StringSerializer())) {
             for (int partition = 0; partition < PARTITIONS; partition++) {
-                var unused = producer.send(new ProducerRecord<>(TOPIC, partition, "key", prefix + partition));
+                var _ = producer.send(new ProducerRecord<>(TOPIC, partition, "key", prefix + partition));
             }
         }
     }

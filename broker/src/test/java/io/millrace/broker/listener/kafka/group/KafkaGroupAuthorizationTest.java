@@ -295,7 +295,7 @@ class KafkaGroupAuthorizationTest {
                 type,
                 "granted",
                 Acl.PatternType.LITERAL);
-        var unused = SecurityServiceGrpc.newBlockingStub(broker.channel())
+        var _ = SecurityServiceGrpc.newBlockingStub(broker.channel())
                 .createAcls(CreateAclsRequest.newBuilder()
                         .addAcls(AclConversions.toProto(rule))
                         .build());

@@ -119,7 +119,7 @@ class KafkaLeaderChangeTest {
     }
 
     private static MetadataResponsePartition transfer(String topic, MetadataResponsePartition from) throws IOException {
-        var unused = AdminServiceGrpc.newBlockingStub(BROKERS.get(0).channel())
+        var _ = AdminServiceGrpc.newBlockingStub(BROKERS.get(0).channel())
                 .transferLeader(TransferLeaderRequest.newBuilder()
                         .setTopic(topic)
                         .setBrokerId(from.leaderId() % 3 + 1)

@@ -152,7 +152,7 @@ class KafkaRecordsAuthorizationTest {
                 Resource.Type.TOPIC,
                 topic,
                 Acl.PatternType.LITERAL);
-        var unused = SecurityServiceGrpc.newBlockingStub(broker.channel())
+        var _ = SecurityServiceGrpc.newBlockingStub(broker.channel())
                 .createAcls(CreateAclsRequest.newBuilder()
                         .addAcls(AclConversions.toProto(rule))
                         .build());

@@ -246,7 +246,7 @@ class KafkaRecordsTest {
                 grpc.fetch(FetchRequest.newBuilder().setTopic(topic).build()).getRecords(0);
         assertThat(read.getValue().toStringUtf8()).isEqualTo("from Kafka");
         assertThat(read.getTimestampMillis()).isEqualTo(1_000);
-        var unused = grpc.produce(ProduceRequest.newBuilder()
+        var _ = grpc.produce(ProduceRequest.newBuilder()
                 .setTopic(topic)
                 .setRecords(Records.newBuilder()
                         .addRecords(Record.newBuilder().setValue(ByteString.copyFromUtf8("from gRPC"))))
@@ -465,7 +465,7 @@ class KafkaRecordsTest {
                 assertThat(changed).extracting(PartitionData::partitionIndex).containsExactly(epoch % 3);
                 assertThat(batches(changed.get(0))).hasSize(1);
             }
-            var unused = consumer.send(inSession(id, 100, fetch(topic, moved)), 12);
+            var _ = consumer.send(inSession(id, 100, fetch(topic, moved)), 12);
             assertThat(hasFetchSessions()).isTrue();
         }
         Await.until("the disconnect has ended the wait and the session", () -> !hasFetchSessions());
@@ -484,8 +484,7 @@ class KafkaRecordsTest {
         int id = client.call(full, 13, FetchResponseData.class).sessionId();
 
         var admin = AdminServiceGrpc.newBlockingStub(broker.channel());
-        var unused =
-                admin.deleteTopic(DeleteTopicRequest.newBuilder().setName(topic).build());
+        var _ = admin.deleteTopic(DeleteTopicRequest.newBuilder().setName(topic).build());
         var unusedTopic = admin.createTopic(CreateTopicRequest.newBuilder()
                 .setName(topic)
                 .setPartitions(1)
@@ -664,7 +663,7 @@ class KafkaRecordsTest {
     }
 
     private static void quota(AlterQuotaRequest.Builder change) {
-        var unused = SecurityServiceGrpc.newBlockingStub(broker.channel())
+        var _ = SecurityServiceGrpc.newBlockingStub(broker.channel())
                 .alterQuota(change.setPrincipal("User:ANONYMOUS").build());
     }
 
@@ -676,8 +675,7 @@ class KafkaRecordsTest {
         List<Exception> errors = new CopyOnWriteArrayList<>();
         try (var producer = new KafkaProducer<>(properties, new StringSerializer(), new StringSerializer())) {
             for (String key : new String[] {"a", null, "b", null}) {
-                var unused =
-                        producer.send(new ProducerRecord<>(topic, key, "value"), (written, error) -> errors.add(error));
+                var _ = producer.send(new ProducerRecord<>(topic, key, "value"), (written, error) -> errors.add(error));
             }
         }
 
@@ -713,7 +711,7 @@ class KafkaRecordsTest {
                             .putInt(8, bytes.limit() - 12)
                             .putInt(23, 999)
                             .putInt(57, 0));
-            var unused = MessageServiceGrpc.newBlockingStub(broker.channel())
+            var _ = MessageServiceGrpc.newBlockingStub(broker.channel())
                     .produce(ProduceRequest.newBuilder()
                             .setTopic(topic)
                             .setPartition(0)

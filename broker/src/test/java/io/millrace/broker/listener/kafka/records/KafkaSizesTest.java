@@ -80,7 +80,7 @@ class KafkaSizesTest {
 
     @Test
     void topicWithAStoredLimitAboveTheCeilingStillWorks() throws IOException {
-        var unused = AdminServiceGrpc.newBlockingStub(broker.channel())
+        var _ = AdminServiceGrpc.newBlockingStub(broker.channel())
                 .alterTopic(AlterTopicRequest.newBuilder()
                         .setName(oldTopic)
                         .putSettings("max.message.bytes", "30000000")
@@ -99,7 +99,7 @@ class KafkaSizesTest {
         String topic = createTopic(broker, 1, 1, Map.of());
         RecordBatchBuilder gap = RecordRequests.builder();
         gap.skipTo(100);
-        var unused = MessageServiceGrpc.newBlockingStub(broker.channel())
+        var _ = MessageServiceGrpc.newBlockingStub(broker.channel())
                 .produce(ProduceRequest.newBuilder()
                         .setTopic(topic)
                         .setPartition(0)

@@ -49,7 +49,7 @@ public final class RecordRequests {
 
     static String createTopic(TestBroker broker, int partitions, int replicas, Map<String, String> settings) {
         String name = "topic-" + UUID.randomUUID();
-        var unused = AdminServiceGrpc.newBlockingStub(broker.channel())
+        var _ = AdminServiceGrpc.newBlockingStub(broker.channel())
                 .createTopic(CreateTopicRequest.newBuilder()
                         .setName(name)
                         .setPartitions(partitions)
@@ -62,7 +62,7 @@ public final class RecordRequests {
     static RecordBatchBuilder builder(String... values) {
         RecordBatchBuilder builder = new RecordBatchBuilder(4 * MIB);
         for (String value : values) {
-            var unused = builder.tryAppend(42, null, Bytes.utf8(value), List.of());
+            var _ = builder.tryAppend(42, null, Bytes.utf8(value), List.of());
         }
         return builder;
     }
@@ -78,7 +78,7 @@ public final class RecordRequests {
     static byte[] withTimestamps(long... timestamps) {
         RecordBatchBuilder builder = new RecordBatchBuilder(MIB);
         for (long timestamp : timestamps) {
-            var unused = builder.tryAppend(timestamp, null, Bytes.utf8("x"), List.of());
+            var _ = builder.tryAppend(timestamp, null, Bytes.utf8("x"), List.of());
         }
         return builder.build().toByteArray();
     }

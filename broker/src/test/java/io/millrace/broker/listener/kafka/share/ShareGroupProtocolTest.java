@@ -103,7 +103,7 @@ class ShareGroupProtocolTest {
             for (String message : messages) {
                 var record = new ProducerRecord<>(name, 0, 1234L, message.substring(0, 1), message);
                 record.headers().add("trace", new byte[] {7});
-                var unused = producer.send(record);
+                var _ = producer.send(record);
             }
         }
         return Uuid.fromString(id.toString());
@@ -270,7 +270,7 @@ class ShareGroupProtocolTest {
             commit(consumer);
 
             Await.until("the dead letter is written", () -> startOffset("jobs") == 3);
-            var unused = QueueServiceGrpc.newBlockingStub(broker.channel())
+            var _ = QueueServiceGrpc.newBlockingStub(broker.channel())
                     .redriveDeadLetters(RedriveDeadLettersRequest.newBuilder()
                             .setGroup("jobs")
                             .setTopic("jobs")
@@ -284,7 +284,7 @@ class ShareGroupProtocolTest {
 
     @Test
     void groupOfTheNativeApiKeepsItsDefaults() throws Exception {
-        var unused = QueueServiceGrpc.newBlockingStub(broker.channel())
+        var _ = QueueServiceGrpc.newBlockingStub(broker.channel())
                 .alterShareGroup(
                         AlterShareGroupRequest.newBuilder().setGroup("native").build());
         fill("native", "one");
@@ -425,7 +425,7 @@ class ShareGroupProtocolTest {
                         .partitionsToOffsetAndMetadata()
                         .get())
                 .hasSize(1);
-        var unused = GroupServiceGrpc.newBlockingStub(broker.channel())
+        var _ = GroupServiceGrpc.newBlockingStub(broker.channel())
                 .deleteGroup(DeleteGroupRequest.newBuilder().setGroup("managed").build());
         admin.deleteShareGroups(names).all().get();
         assertThatThrownBy(() -> admin.describeShareGroups(names).all().get())

@@ -389,7 +389,7 @@ class KafkaTransactionsTest {
         }
         assertThat(producer.commitOffset(3, "stranger")).isEqualTo(Errors.UNKNOWN_MEMBER_ID);
 
-        var unused = new OldProducer();
+        var _ = new OldProducer();
         assertThat(producer.commitOffset(4, "")).isEqualTo(Errors.INVALID_PRODUCER_EPOCH);
         assertThat(fetchOffset(true)).isEqualTo("-1 NONE");
     }
@@ -416,7 +416,7 @@ class KafkaTransactionsTest {
         OldProducer next = new OldProducer(delayed.id, (short) (delayed.epoch + 1));
         assertThat(next.add(3, 0)).containsExactly(Errors.NONE);
         assertThat(next.write(0, "aborted")).isEqualTo(Errors.NONE);
-        var unused = delayed.end(5, true);
+        var _ = delayed.end(5, true);
         assertThat(next.end(5, false)).as("(14)").isEqualTo(Errors.NONE);
         assertThat(committed(0)).isEmpty();
     }
@@ -478,7 +478,7 @@ class KafkaTransactionsTest {
     }
 
     private void forceAbort() {
-        var unused = TransactionServiceGrpc.newBlockingStub(broker.channel())
+        var _ = TransactionServiceGrpc.newBlockingStub(broker.channel())
                 .forceAbortTransaction(ForceAbortTransactionRequest.newBuilder()
                         .setTransactionalId(name)
                         .build());

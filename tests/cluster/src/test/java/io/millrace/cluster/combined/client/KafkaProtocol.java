@@ -54,7 +54,7 @@ record KafkaProtocol(String bootstrap) implements Protocol {
                         array(record.value()));
                 record.headers().forEach(header -> converted.headers().add(header.key(), array(header.value())));
                 CompletableFuture<Position> result = new CompletableFuture<>();
-                var unused = producer.send(converted, (written, error) -> {
+                var _ = producer.send(converted, (written, error) -> {
                     if (error == null) {
                         result.complete(new Position(written.topic(), written.partition(), written.offset()));
                     } else {

@@ -151,7 +151,7 @@ public final class Readers {
                     settle(thread, group, leases.get(i), deliveries.get(i), consumer);
                 }
                 worker.flush();
-                var unused = workload.contest.await(CONTEST_POLL_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+                var _ = workload.contest.await(CONTEST_POLL_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
             }
         }
     }
@@ -159,7 +159,7 @@ public final class Readers {
     private void settle(ClientThread thread, Feature group, Protocol.Lease lease, Read delivery, long consumer) {
         Action action = actionFor(group, lease, delivery.id());
         long settledAt = history.add(new Settled(delivery, consumer, lease.attempt(), action));
-        var unused = lease.settle().apply(action).whenComplete((confirmed, error) -> {
+        var _ = lease.settle().apply(action).whenComplete((confirmed, error) -> {
             if (error != null) {
                 thread.report(error);
                 return;
@@ -279,7 +279,7 @@ public final class Readers {
             ClientThread thread, List<ConsumerRecord> records, Producer transaction, String transactionalId) {
         for (ConsumerRecord record : records) {
             if (record.value() != null) {
-                var unused = transaction.send(new ProducerRecord(
+                var _ = transaction.send(new ProducerRecord(
                                 Workload.TARGET,
                                 record.partition() % 2,
                                 record.key(),

@@ -82,7 +82,7 @@ record Writers(Workload workload, MillraceClient client) {
         try (RecordingSender out = new RecordingSender(thread, protocol, Optional.empty())) {
             while (thread.pause(random.nextInt(2 * INTERVAL_MILLIS))) {
                 for (int i = random.nextInt(10); i >= 0; i--) {
-                    var unused = out.send(workload.ordinaryRecord(random), "").thenAccept(acknowledged -> {
+                    var _ = out.send(workload.ordinaryRecord(random), "").thenAccept(acknowledged -> {
                         if (acknowledged && protocol instanceof KafkaProtocol) {
                             workload.exercised(Feature.KAFKA_PRODUCER);
                         }

@@ -138,18 +138,26 @@ final class View {
     }
 
     private static Optional<Position> positionOf(Event event) {
-        if (event instanceof Read read) {
-            return Optional.of(read.position());
-        } else if (event instanceof Appended appended) {
-            return Optional.of(appended.position());
-        } else if (event instanceof Committed committed) {
-            return Optional.of(committed.next());
-        } else if (event instanceof Trimmed trimmed) {
-            return Optional.of(trimmed.before());
-        } else if (event instanceof Settled settled) {
-            return Optional.of(settled.delivery().position());
+        switch (event) {
+            case Read read -> {
+                return Optional.of(read.position());
+            }
+            case Appended appended -> {
+                return Optional.of(appended.position());
+            }
+            case Committed committed -> {
+                return Optional.of(committed.next());
+            }
+            case Trimmed trimmed -> {
+                return Optional.of(trimmed.before());
+            }
+            case Settled settled -> {
+                return Optional.of(settled.delivery().position());
+            }
+            default -> {
+                return Optional.empty();
+            }
         }
-        return Optional.empty();
     }
 
     private Set<SwitchKind> switchKinds() {
