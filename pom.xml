@@ -337,7 +337,7 @@
         <artifactId>agrona</artifactId>
         <version>1.17.1</version>
       </dependency>
-      <!-- The language of filters. -->
+      <!-- The language of filters. Later releases change the results of stored expressions. -->
       <dependency>
         <groupId>dev.cel</groupId>
         <artifactId>cel</artifactId>
@@ -1055,7 +1055,8 @@
                 <arg>-Werror</arg>
                 <arg>-XDcompilePolicy=simple</arg>
                 <arg>--should-stop=ifError=FLOW</arg>
-                <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/(${errorprone.skipped})/.* -Xep:MissingSummary:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</arg>
+                <!-- The disabled checks refuse private base classes, List.of() beside a new list, and named templates. -->
+                <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/(${errorprone.skipped})/.* -Xep:MissingSummary:OFF -Xep:ExposedPrivateType:OFF -Xep:MixedMutabilityReturnType:OFF -Xep:InlineFormatString:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</arg>
               </compilerArgs>
               <annotationProcessorPaths>
                 <path>

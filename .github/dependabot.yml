@@ -22,6 +22,8 @@ updates:
       - dependency-name: com.google.protobuf:protoc
         update-types: [version-update:semver-major]
       - dependency-name: net.jqwik:*
+      # Later releases change the results of stored expressions.
+      - dependency-name: dev.cel:cel
       # This must be the version that Akka's remoting uses.
       - dependency-name: org.agrona:agrona
       # This must be the version that Micrometer requires.

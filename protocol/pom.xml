@@ -144,7 +144,7 @@
       </plugin>
       <!--
         The messages, and the Akka gRPC server and client of each service. The plugin is not marked as thread-safe, but
-        it runs only here. .mvn/jvm.config therefore turns off Maven's warning, which BuilderCommon logs.
+        it runs only here. .mvn/jvm.config therefore turns off Maven's warning, which PlexusContainer logs.
       -->
       <plugin>
         <groupId>com.lightbend.akka.grpc</groupId>

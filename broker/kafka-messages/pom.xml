@@ -93,6 +93,7 @@
               <goal>run</goal>
             </goals>
             <configuration>
+              <!-- .mvn/jvm.config turns off the warning that this prints for each of Maven's own properties. -->
               <exportAntProperties>true</exportAntProperties>
               <target>
                 <condition property="relocated" else="false">

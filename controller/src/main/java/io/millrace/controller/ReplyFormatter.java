@@ -59,7 +59,6 @@ final class ReplyFormatter {
             case ControllerReply.BrokerIdTaken taken -> {
                 return "rejected: broker id " + taken.brokerId() + " is in use at " + taken.address();
             }
-            default -> throw new IllegalStateException("Unhandled reply: " + reply);
         }
     }
 

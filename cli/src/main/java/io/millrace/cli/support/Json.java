@@ -66,7 +66,7 @@ public final class Json {
                 }
                 out.writeEndArray();
             }
-            default -> out.writeObject(value instanceof Optional<?> ? null : value);
+            case null, default -> out.writeObject(value instanceof Optional<?> ? null : value);
         }
     }
 

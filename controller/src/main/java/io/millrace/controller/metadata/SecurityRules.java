@@ -141,7 +141,6 @@ final class SecurityRules {
                     revoked.removeIf(set.certificate()::matches);
                 }
             }
-            default -> throw new IllegalStateException("Unhandled change: " + change);
         }
         List<UUID> recent = new ArrayList<>(before.recentChanges());
         recent.add(id);

@@ -146,7 +146,7 @@ public final class ClusterReassignmentPlanner {
         }
         while (to.size() > size) {
             Integer removed = replicaToRemove(to);
-            to.remove(removed);
+            to.remove(/* element */ removed);
             count(removed, -1);
         }
         return to;
@@ -264,7 +264,7 @@ public final class ClusterReassignmentPlanner {
                 to.set(to.indexOf(broker), replacement.get());
                 count(replacement.get(), 1);
             } else if (mayShrink(topic, to, broker)) {
-                to.remove(broker);
+                to.remove(/* element */ broker);
             } else {
                 blocked.add(new BlockedPartition(name, whyIrreplaceable(topic, targetReplicas.size(), broker)));
                 continue;

@@ -274,7 +274,6 @@ public final class ProducerState {
             case LogUpdate.LogStartUpdate start -> logStart.onAppended(start.index(), start.offset());
             case LogUpdate.SealUpdate sealed -> uncommittedSeals.put(sealed.index(), sealed.seal());
             case LogUpdate.ManifestUpdate manifest -> logStart.onManifestAppended(manifest.index(), manifest.pointer());
-            default -> throw new IllegalStateException("Unhandled update: " + update);
         }
     }
 

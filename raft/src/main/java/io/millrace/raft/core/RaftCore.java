@@ -148,7 +148,6 @@ public final class RaftCore {
             case Input.PeerUnreachable lost -> election.onPeerUnreachable(lost.node());
             case Input.PeerReachable found -> election.onPeerReachable(found.node());
             case Input.Resign _ -> onResign();
-            default -> throw new IllegalStateException("Unhandled input: " + input);
         }
     }
 

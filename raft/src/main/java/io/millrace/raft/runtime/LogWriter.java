@@ -255,7 +255,6 @@ final class LogWriter {
             case FsyncTimeout _ -> onFsyncTimeout();
             case MarkerTimeout _ -> onMarkerTimeout();
             case Quarantine _ -> onQuarantine();
-            default -> throw new IllegalStateException("Unhandled command: " + command);
         }
     }
 

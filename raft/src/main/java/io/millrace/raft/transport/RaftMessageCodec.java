@@ -161,7 +161,6 @@ public final class RaftMessageCodec {
             case Message.Superseded _ -> {
                 return 18;
             }
-            default -> throw new IllegalArgumentException("No type code for " + message.getClass());
         }
     }
 

@@ -202,6 +202,7 @@ public final class Fixtures {
         protected final List<CompletableFuture<?>> confirmations = new ArrayList<>();
         protected final QueueConsumer queue;
 
+        @SuppressWarnings("this-escape") // No subclass overrides createTopic.
         protected QueuesPage() {
             createTopic("emails", "welcome");
             queue = client.queue("receivers", "emails");

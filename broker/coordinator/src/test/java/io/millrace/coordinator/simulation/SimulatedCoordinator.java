@@ -53,8 +53,6 @@ public final class SimulatedCoordinator<C, R, P extends Message> {
     private int truncated;
     public int failovers;
 
-    /** What each coordinator receives after loading. */
-
     /**
      * @param bug the bug that applies to this coordinator
      * @param effects starts an effect, and reports its result

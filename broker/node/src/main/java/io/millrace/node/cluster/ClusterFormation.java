@@ -330,7 +330,6 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
                 requestSupport(self, rules);
                 return this;
             }
-            default -> throw new IllegalStateException("Unhandled step: " + step);
         }
     }
 

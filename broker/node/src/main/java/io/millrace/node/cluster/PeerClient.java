@@ -22,6 +22,7 @@ import java.net.NoRouteToHostException;
 import java.net.Proxy;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
+import java.net.URI;
 import java.net.URL;
 import java.net.UnknownHostException;
 import java.security.GeneralSecurityException;
@@ -149,7 +150,9 @@ final class PeerClient {
     private HttpURLConnection open(Endpoint peer, String name) throws IOException {
         // The peer may not know the name by which this broker calls it, but it accepts every address as Host.
         String address = InetAddress.getByName(peer.host()).getHostAddress();
-        URL url = new URL(tls.isPresent() ? "https" : "http", address, peer.port(), "/bootstrap/v1/" + name);
+        String host = address.contains(":") ? "[" + address + "]" : address;
+        String scheme = tls.isPresent() ? "https" : "http";
+        URL url = URI.create(scheme + "://" + host + ":" + peer.port() + "/bootstrap/v1/" + name).toURL();
         HttpURLConnection connection = (HttpURLConnection) url.openConnection(Proxy.NO_PROXY);
         if (connection instanceof HttpsURLConnection https) {
             BrokerTls own = tls.orElseThrow();

@@ -130,7 +130,6 @@ final class EffectRunner implements LifecycleCore.Probes {
                     services.cleaner().remove(delete.id());
                     manager.tell(new ReplicaManager.Occurred(new LifecycleEvent.FilesDeleted(delete.id())));
                 });
-            default -> throw new IllegalStateException("Unhandled effect: " + effect);
         }
     }
 

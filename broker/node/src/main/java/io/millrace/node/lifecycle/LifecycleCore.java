@@ -99,7 +99,6 @@ final class LifecycleCore {
                         .filter(ReplicaLifecycle::isCleanupDue)
                         .forEach(ReplicaLifecycle::advance);
             }
-            default -> throw new IllegalStateException("Unhandled event: " + event);
         }
     }
 

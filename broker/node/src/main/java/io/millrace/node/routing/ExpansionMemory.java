@@ -18,7 +18,7 @@ public final class ExpansionMemory {
 
     /** Completes when the last write in the queue has passed on its turn. */
     private final AtomicReference<CompletableFuture<Void>> lastTurn =
-            new AtomicReference<>(CompletableFuture.completedFuture(null));
+            new AtomicReference<>(CompletableFuture.allOf());
 
     ExpansionMemory(InFlightKind requests) {
         this.requests = requests;

@@ -1,5 +1,6 @@
 package io.millrace.requests.security;
 
+import com.google.protobuf.Message;
 import io.millrace.controller.metadata.SecurityChange;
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.metadata.User;
@@ -305,7 +306,7 @@ public final class SecurityApi {
      */
     public CompletionStage<AlterQuotaResponse> alterQuota(AlterQuotaRequest request, RequestContext context) {
         Map<String, Object> details = new HashMap<>();
-        Stream.of(request, request.getClient())
+        Stream.<Message>of(request, request.getClient())
                 .forEach(
                         part -> part.getAllFields().forEach((field, value) -> details.put(field.getJsonName(), value)));
         details.remove("client");

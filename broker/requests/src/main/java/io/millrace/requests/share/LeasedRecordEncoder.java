@@ -46,6 +46,7 @@ final class LeasedRecordEncoder {
     }
 
     /** Adjacent batches of one array become one buffer. */
+    @SuppressWarnings("ReferenceEquality") // Only parts of the same array can be joined.
     private static void append(Bytes batch, List<ByteBuffer> batches) {
         ByteBuffer last = batches.isEmpty() ? null : batches.get(batches.size() - 1);
         if (last != null

@@ -44,7 +44,7 @@ final class JsonCompatibility {
 
     List<String> problems(Subschema reader, Subschema writer) {
         try {
-            return Stream.ofNullable(check(List.of(writer), reader, "$")).toList();
+            return Optional.ofNullable(check(List.of(writer), reader, "$")).stream().toList();
         } catch (SchemaException e) {
             return List.of("$: compatibility cannot be decided: " + e.getMessage());
         }

@@ -168,7 +168,7 @@ final class ProtoPrinter {
     }
 
     private static String label(FieldDescriptor field) {
-        if (field.isOptional()) {
+        if (!field.isRepeated() && !field.isRequired()) {
             return Symbols.isProto3(field) && !field.toProto().getProto3Optional() ? "" : "optional ";
         }
         return field.isRepeated() ? "repeated " : "required ";

@@ -118,7 +118,7 @@ public final class StatusTranslator {
     /** Describes the root cause, which is the most specific: "Connection refused" rather than "io exception". */
     private static String rootCauseMessage(Status status) {
         Throwable cause = status.getCause();
-        while (cause != null && cause.getCause() != null && cause.getCause() != cause) {
+        while (cause != null && cause.getCause() != null) {
             cause = cause.getCause();
         }
         if (cause instanceof UnknownHostException) {

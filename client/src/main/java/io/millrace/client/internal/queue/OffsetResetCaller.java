@@ -51,7 +51,7 @@ public record OffsetResetCaller(Function<ResetOffsetsRequest, ResetOffsetsRespon
             case OffsetReset.Target.Time time ->
                 request.setTimestampMillis(time.time().toEpochMilli());
             case OffsetReset.Target.End.LATEST -> request.setLatest(true);
-            default -> request.setEarliest(true);
+            case OffsetReset.Target.End.EARLIEST -> request.setEarliest(true);
         }
         return call.apply(request.build()).getOffsetsList().stream()
                 .map(reset -> new OffsetReset(

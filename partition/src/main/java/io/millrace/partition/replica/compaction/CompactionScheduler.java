@@ -115,6 +115,7 @@ public final class CompactionScheduler {
     }
 
     /** Returns whether the task with this result has left the queue, and has neither ended nor been cancelled. */
+    @SuppressWarnings("ReferenceEquality") // The future identifies the task.
     boolean isRunning(CompletableFuture<?> result) {
         return result == started && !result.isDone();
     }

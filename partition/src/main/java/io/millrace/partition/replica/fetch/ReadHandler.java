@@ -216,7 +216,6 @@ public final class ReadHandler {
                 linearizableReads.expire(this::reject);
                 scheduleLinearizableReadTimer();
             }
-            default -> throw new IllegalStateException("Unhandled event: " + event);
         }
     }
 

@@ -201,7 +201,6 @@ final class ProposalBatcher {
                     }
                 }
                 case WriteVerdict.Rejected rejected -> rejectOrHold(request, rejected.reason(), sequencer);
-                default -> throw new IllegalStateException("Unhandled verdict: " + verdict);
             }
         }
         if (merged.isEmpty()) {

@@ -260,7 +260,6 @@ public final class ProducerStateManager {
                 }
             }
             case Saved saved -> onSaved(saved);
-            default -> throw new IllegalStateException("Unhandled event: " + event);
         }
     }
 

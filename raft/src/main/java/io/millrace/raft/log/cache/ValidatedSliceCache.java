@@ -110,6 +110,7 @@ public final class ValidatedSliceCache {
         return slice.sizeBytes() >= maxBytes / 2 && slice.canBeOpened();
     }
 
+    @SuppressWarnings("ReferenceEquality") // The future identifies the request.
     private synchronized void evict(Key key, CompletionStage<Optional<FileSlice>> slice) {
         CachedSlice entry = requested.get(key);
         if (entry != null && entry.slice() == slice) {

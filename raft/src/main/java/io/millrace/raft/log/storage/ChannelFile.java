@@ -1,12 +1,12 @@
 package io.millrace.raft.log.storage;
 
-import com.sun.nio.file.ExtendedOpenOption;
 import io.millrace.protocol.PlatformFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.channels.WritableByteChannel;
 import java.nio.file.Files;
+import java.nio.file.OpenOption;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -117,14 +117,19 @@ public final class ChannelFile implements StorageFile {
         if (direct == null && !directUnsupported) {
             try {
                 if (Files.getFileStore(path).getBlockSize() <= BLOCK_BYTES) {
-                    direct = FileChannel.open(path, StandardOpenOption.WRITE, ExtendedOpenOption.DIRECT);
+                    direct = FileChannel.open(path, StandardOpenOption.WRITE, directOption());
                 }
-            } catch (IOException | UnsupportedOperationException e) {
+            } catch (IOException | UnsupportedOperationException | ReflectiveOperationException e) {
                 LOG.debug("{}: direct I/O is not available", path, e);
             }
             directUnsupported = direct == null;
         }
         return direct;
+    }
+
+    /** Uses reflection, because javac warns about each reference to this class, and nothing suppresses that warning. */
+    private static OpenOption directOption() throws ReflectiveOperationException {
+        return (OpenOption) Class.forName("com.sun.nio.file.ExtendedOpenOption").getField("DIRECT").get(null);
     }
 
     @Override

@@ -369,7 +369,7 @@ final class FairnessBenchMain extends PairedBench {
     }
 
     private void fill(int count, IntFunction<ProducerRecord<byte[], byte[]>> jobs) {
-        AtomicReference<Exception> failure = new AtomicReference<>();
+        AtomicReference<@Nullable Exception> failure = new AtomicReference<>();
         try (var producer = producer()) {
             for (int i = 0; i < count; i++) {
                 var _ = producer.send(jobs.apply(i), (metadata, thrown) -> failure.compareAndSet(null, thrown));

@@ -1,5 +1,6 @@
 package io.millrace.benchmarks.report;
 
+import com.google.errorprone.annotations.FormatMethod;
 import io.millrace.benchmarks.report.Sample.Figure;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -63,6 +64,7 @@ final class BarChart {
             """, height, body);
     }
 
+    @FormatMethod
     private void append(String element, Object... arguments) {
         body.append(String.format(Locale.ROOT, element, arguments));
     }

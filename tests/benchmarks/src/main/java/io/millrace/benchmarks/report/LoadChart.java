@@ -1,5 +1,6 @@
 package io.millrace.benchmarks.report;
 
+import com.google.errorprone.annotations.FormatMethod;
 import io.millrace.benchmarks.report.Sample.Figure;
 import java.math.BigDecimal;
 import java.util.ArrayList;
@@ -149,6 +150,7 @@ final class LoadChart {
                 + List.of("", "k", "M").get(thousands);
     }
 
+    @FormatMethod
     private void append(String element, Object... arguments) {
         body.append(String.format(Locale.ROOT, element, arguments));
     }

@@ -78,8 +78,7 @@ public final class ClassicGroups {
 
     /** Returns the principals of a group's members. */
     public Stream<Owner> owners(String name) {
-        return Stream.ofNullable(groups.get(name))
-                .flatMap(entry -> entry.group().owners());
+        return Optional.ofNullable(groups.get(name)).stream().flatMap(entry -> entry.group().owners());
     }
 
     /** Returns whether the member id or the instance id belongs to another principal than the caller. */

@@ -162,7 +162,6 @@ final class ShareGroup {
             }
             case ShareResult.DeadLettersWritten written -> deadLetters.onWritten(written);
             case ShareResult.DeadLettersFailed failed -> deadLetters.onFailed(failed);
-            default -> throw new IllegalStateException("unexpected result: " + result);
         }
     }
 

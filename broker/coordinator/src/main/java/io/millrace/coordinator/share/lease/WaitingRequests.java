@@ -111,7 +111,7 @@ public final class WaitingRequests {
         PriorityQueue<Turn> turns = new PriorityQueue<>(TURN_ORDER);
         byMember.values().forEach(waiters -> turns.add(turnOf(waiters)));
         return new Iterator<>() {
-            /** The remaining requests of the member whose turn it was last. */
+            // The remaining requests of the member whose turn it was last.
             private List<Waiter> remaining = List.of();
 
             @Override

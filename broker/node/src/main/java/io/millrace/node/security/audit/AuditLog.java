@@ -169,7 +169,7 @@ public final class AuditLog {
                     array.add("... (" + elements.size() + " elements)");
                 }
             }
-            default -> fields.put(name, detail(value));
+            case null, default -> fields.put(name, detail(value));
         }
     }
 
