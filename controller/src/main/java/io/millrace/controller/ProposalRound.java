@@ -76,21 +76,12 @@ final class ProposalRound {
     }
 
     private static Optional<String> topicOf(ControllerCommand.Request request) {
-        switch (request) {
-            case ControllerCommand.OnBehalfOf client -> {
-                return topicOf(client.request());
-            }
-            case ControllerCommand.CreateTopic create -> {
-                return Optional.of(create.name());
-            }
-            case ControllerCommand.AlterTopic alter -> {
-                return Optional.of(alter.name());
-            }
-            default -> {
-                return request instanceof ControllerCommand.DeleteTopic delete
-                        ? Optional.of(delete.name())
-                        : Optional.empty();
-            }
-        }
+        return switch (request) {
+            case ControllerCommand.OnBehalfOf client -> topicOf(client.request());
+            case ControllerCommand.CreateTopic create -> Optional.of(create.name());
+            case ControllerCommand.AlterTopic alter -> Optional.of(alter.name());
+            default ->
+                request instanceof ControllerCommand.DeleteTopic delete ? Optional.of(delete.name()) : Optional.empty();
+        };
     }
 }

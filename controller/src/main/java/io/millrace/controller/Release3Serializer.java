@@ -184,65 +184,39 @@ public final class Release3Serializer extends NamedCborSerializer {
     }
 
     private static OldFailure toOld(ApiError error) {
-        switch (error) {
-            case TopicError.TopicAlreadyExists e -> {
-                return new OldFailure("topic-exists", Map.of("name", e.topic()));
-            }
-            case TopicError.UnknownTopic e -> {
-                return new OldFailure("unknown-topic", Map.of("name", e.topic()));
-            }
-            case TopicError.UnknownPartition _ -> {
-                return new OldFailure("unknown-partition", error);
-            }
-            case TopicError.InvalidTopicName e -> {
-                return new OldFailure("invalid-topic-name", Map.of("name", e.topic(), "problem", e.problem()));
-            }
-            case TopicError.InvalidPartitions _ -> {
-                return new OldFailure("invalid-partitions", error);
-            }
-            case TopicError.InvalidReplicationFactor _, TopicError.TooFewBrokers _ -> {
-                return new OldFailure("invalid-replication-factor", error);
-            }
+        return switch (error) {
+            case TopicError.TopicAlreadyExists e -> new OldFailure("topic-exists", Map.of("name", e.topic()));
+            case TopicError.UnknownTopic e -> new OldFailure("unknown-topic", Map.of("name", e.topic()));
+            case TopicError.UnknownPartition _ -> new OldFailure("unknown-partition", error);
+            case TopicError.InvalidTopicName e ->
+                new OldFailure("invalid-topic-name", Map.of("name", e.topic(), "problem", e.problem()));
+            case TopicError.InvalidPartitions _ -> new OldFailure("invalid-partitions", error);
+            case TopicError.InvalidReplicationFactor _, TopicError.TooFewBrokers _ ->
+                new OldFailure("invalid-replication-factor", error);
             case RequestError.InvalidRequest e
-            when e.field().equals("settings") -> {
-                return problem("invalid-topic-settings", e.problem());
-            }
+            when e.field().equals("settings") -> problem("invalid-topic-settings", e.problem());
             case RequestError.InvalidRequest e
-            when e.field().equals("assignment") -> {
-                return problem("invalid-assignment", e.problem());
-            }
-            case ClusterError.UnknownBroker e -> {
-                return new OldFailure("unknown-broker", Map.of("brokerId", e.broker()));
-            }
-            case ClusterError.ReassignmentRefused _ -> {
-                return new OldFailure("rejected", error);
-            }
-            case ClusterError.VoterChangeRefused _ -> {
-                return new OldFailure("voter-change-rejected", error);
-            }
+            when e.field().equals("assignment") -> problem("invalid-assignment", e.problem());
+            case ClusterError.UnknownBroker e -> new OldFailure("unknown-broker", Map.of("brokerId", e.broker()));
+            case ClusterError.ReassignmentRefused _ -> new OldFailure("rejected", error);
+            case ClusterError.VoterChangeRefused _ -> new OldFailure("voter-change-rejected", error);
             case SecurityError.NotAuthorized e -> {
                 var resource = Map.of("type", e.resourceType(), "name", e.resource());
                 var grant = Map.of("operations", List.of(e.operation()), "resource", resource);
-                return new OldFailure("not-authorized", Map.of("grant", grant));
+                yield new OldFailure("not-authorized", Map.of("grant", grant));
             }
-            case ClusterError.LeaderNotTransferred e -> {
-                return transfer(e.topic(), e.partition(), e.broker(), e.cause());
-            }
-            case PartitionError.NoLeader e -> {
-                return transfer(e.topic(), e.partition(), 0, TransferFailure.NO_LEADER);
-            }
+            case ClusterError.LeaderNotTransferred e -> transfer(e.topic(), e.partition(), e.broker(), e.cause());
+            case PartitionError.NoLeader e -> transfer(e.topic(), e.partition(), 0, TransferFailure.NO_LEADER);
             case RequestError.OutcomeUnknown e
-            when e.partition().isPresent() -> {
-                return transfer(e.topic(), e.partition().getAsInt(), 0, TransferFailure.NO_RESPONSE);
-            }
-            default -> {
-                return SECURITY_REASONS.entrySet().stream()
+            when e.partition().isPresent() ->
+                transfer(e.topic(), e.partition().getAsInt(), 0, TransferFailure.NO_RESPONSE);
+            default ->
+                SECURITY_REASONS.entrySet().stream()
                         .filter(reason -> reason.getValue().equals(withUser(error, "")))
                         .map(reason -> new OldFailure(SECURITY, Map.of("reason", reason.getKey())))
                         .findAny()
                         .orElseGet(() -> problem("invalid-request", problemOf(error)));
-            }
-        }
+        };
     }
 
     private static OldFailure transfer(String topic, int partition, int broker, TransferFailure reason) {

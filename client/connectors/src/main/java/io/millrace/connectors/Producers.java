@@ -82,14 +82,14 @@ public final class Producers {
 
     /** Returns the consumed record in an element that comes from one of our sources. */
     private static Optional<ConsumerRecord> causeOf(Object element) {
-return switch (element) {
-case CommittableMessage<?, ?> message -> causeOf(message.record());
-case LeasedMessage<?, ?> message -> causeOf(message.record());
-case Result<?> result -> causeOf(result.passThrough());
-case TypedRecord<?, ?> record -> Optional.of(record.raw());
-case null, default -> Optional.empty();
-};
-}
+        return switch (element) {
+            case CommittableMessage<?, ?> message -> causeOf(message.record());
+            case LeasedMessage<?, ?> message -> causeOf(message.record());
+            case Result<?> result -> causeOf(result.passThrough());
+            case TypedRecord<?, ?> record -> Optional.of(record.raw());
+            case null, default -> Optional.empty();
+        };
+    }
 
     private static <T> Sent<T> send(
             MillraceClient client, Producer producer, T element, Function<T, List<ProducerRecord>> toRecords) {

@@ -42,26 +42,20 @@ final class SecurityRules {
     }
 
     private static Optional<ApiError> checkUserChange(SecurityMetadata state, SecurityChange change) {
-        switch (change) {
+        return switch (change) {
             case SecurityChange.CreateUser create -> {
                 User user = create.user();
-                return state.users().containsKey(user.name())
+                yield state.users().containsKey(user.name())
                         ? Optional.of(new SecurityError.UserAlreadyExists(user.name()))
                         : checkRequester(state, create.requester(), user.principal(), user.superUser());
             }
-            case SecurityChange.AlterUser alter -> {
-                return checkExistingUser(state, alter.requester(), alter.name(), alter.superUser());
-            }
-            case SecurityChange.DeleteUser delete -> {
-                return checkExistingUser(state, delete.requester(), delete.name(), Optional.of(false));
-            }
-            case SecurityChange.AlterCredentials alter -> {
-                return checkCredentials(state, alter);
-            }
-            default -> {
-                return Optional.empty();
-            }
-        }
+            case SecurityChange.AlterUser alter ->
+                checkExistingUser(state, alter.requester(), alter.name(), alter.superUser());
+            case SecurityChange.DeleteUser delete ->
+                checkExistingUser(state, delete.requester(), delete.name(), Optional.of(false));
+            case SecurityChange.AlterCredentials alter -> checkCredentials(state, alter);
+            default -> Optional.empty();
+        };
     }
 
     private static Optional<ApiError> checkCredentials(SecurityMetadata state, SecurityChange.AlterCredentials alter) {

@@ -66,19 +66,11 @@ public final class JsonForm {
     }
 
     private static Object plain(Object value) {
-        switch (value) {
-            case Message message -> {
-                return of(message);
-            }
-            case List<?> list -> {
-                return list.stream().map(JsonForm::plain).toList();
-            }
-            case EnumValueDescriptor constant -> {
-                return constant.getName();
-            }
-            default -> {
-                return value;
-            }
-        }
+        return switch (value) {
+            case Message message -> of(message);
+            case List<?> list -> list.stream().map(JsonForm::plain).toList();
+            case EnumValueDescriptor constant -> constant.getName();
+            default -> value;
+        };
     }
 }

@@ -35,31 +35,21 @@ public enum Contradiction {
             return Optional.empty(); // The core does not use the contents of a stale message.
         }
         boolean isOwnTerm = state.role() == Role.LEADER && message.term() == state.term();
-        switch (message) {
-            case Message.AppendAccepted accepted -> {
-                return when(isOwnTerm && accepted.matchIndex() > state.log().lastIndex(), UNKNOWN_INDEX);
-            }
-            case Message.LeadershipProbe _ -> {
-                return when(isOwnTerm, SECOND_LEADER);
-            }
-            case Message.InstallSnapshot install -> {
-                return isOwnTerm
+        return switch (message) {
+            case Message.AppendAccepted accepted ->
+                when(isOwnTerm && accepted.matchIndex() > state.log().lastIndex(), UNKNOWN_INDEX);
+            case Message.LeadershipProbe _ -> when(isOwnTerm, SECOND_LEADER);
+            case Message.InstallSnapshot install ->
+                isOwnTerm
                         ? Optional.of(SECOND_LEADER)
                         : when(
                                 conflictsWithCommitted(
                                         state.log(), install.snapshot().position()),
                                 COMMITTED_ENTRY);
-            }
-            case Message.Quiesce quiesce -> {
-                return find(state, quiesce.asHeartbeat());
-            }
-            case Message.AppendRequest append -> {
-                return isOwnTerm ? Optional.of(SECOND_LEADER) : findInEntries(state, append);
-            }
-            default -> {
-                return Optional.empty();
-            }
-        }
+            case Message.Quiesce quiesce -> find(state, quiesce.asHeartbeat());
+            case Message.AppendRequest append -> isOwnTerm ? Optional.of(SECOND_LEADER) : findInEntries(state, append);
+            default -> Optional.empty();
+        };
     }
 
     private static Optional<Contradiction> findInEntries(RaftState state, Message.AppendRequest append) {

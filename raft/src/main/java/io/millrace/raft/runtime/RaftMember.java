@@ -246,103 +246,74 @@ final class RaftMember {
      * @return the state to persist and the actions to run afterwards
      */
     Result on(RaftCommand command) {
-        switch (command) {
-            case FromConnection fromConnection -> {
-                return onFrame(fromConnection.frame());
-            }
-            case LogAppender.Logged.INSTANCE -> {
-                return onLogEvent(appender.takeDurable());
-            }
-            case RaftCommand.Deliver deliver -> {
-                return onPeerMessage(deliver.message());
-            }
-            case RaftActor.FromLog fromLog -> {
-                return onLogEvent(fromLog.event());
-            }
-            case RaftCommand.Propose propose -> {
-                return onPropose(propose);
-            }
-            case LogSender.Event event -> {
-                return stepIf(sender.on(event));
-            }
+        return switch (command) {
+            case FromConnection fromConnection -> onFrame(fromConnection.frame());
+            case LogAppender.Logged.INSTANCE -> onLogEvent(appender.takeDurable());
+            case RaftCommand.Deliver deliver -> onPeerMessage(deliver.message());
+            case RaftActor.FromLog fromLog -> onLogEvent(fromLog.event());
+            case RaftCommand.Propose propose -> onPropose(propose);
+            case LogSender.Event event -> stepIf(sender.on(event));
             case RaftCommand.ReportDroppedEntries.INSTANCE -> {
                 appendFilter.reportDroppedEntries();
-                return none();
+                yield none();
             }
-            case RaftCommand.TruncatePrefix truncation -> {
-                return step(new Input.TruncatePrefix(truncation.index()));
-            }
-            case SnapshotBuilt built -> {
-                return onSnapshotBuilt(built);
-            }
+            case RaftCommand.TruncatePrefix truncation -> step(new Input.TruncatePrefix(truncation.index()));
+            case SnapshotBuilt built -> onSnapshotBuilt(built);
             case RaftCommand.ReportCorruption found -> {
                 corrupted = true;
                 parent.tell(new RaftEvent.CorruptionDetected(found.problem()));
-                return step(new Input.LogCorrupted());
+                yield step(new Input.LogCorrupted());
             }
             case Deadline _ -> {
                 scheduledMillis = Long.MAX_VALUE;
                 if (core.isCampaignDue(nowMillis()) && nowMillis() < firstCampaignMillis) {
                     schedule(firstCampaignMillis);
-                    return none();
+                    yield none();
                 } else if (core.isCampaignDue(nowMillis())) {
-                    return campaign(new Input.TimePassed());
+                    yield campaign(new Input.TimePassed());
                 }
                 refreshReachability();
                 Result result = step(new Input.TimePassed());
                 reportInSync();
-                return result;
+                yield result;
             }
-            case RaftCommand.SetMembers change -> {
-                return step(new Input.TargetMembers(change.voters(), change.learners()));
-            }
+            case RaftCommand.SetMembers change -> step(new Input.TargetMembers(change.voters(), change.learners()));
             case RaftCommand.SetTarget target -> {
                 isLeaving = !target.voters().isEmpty() && !target.voters().contains(core.self());
-                return step(new Input.TargetVoters(target.voters(), target.votersForWrites()));
+                yield step(new Input.TargetVoters(target.voters(), target.votersForWrites()));
             }
-            case RaftCommand.TransferLeadership request -> {
-                return stepWithResponse(new Input.TransferLeadership(request.target()), response -> {
+            case RaftCommand.TransferLeadership request ->
+                stepWithResponse(new Input.TransferLeadership(request.target()), response -> {
                     if (response instanceof CommandResult.TransferRejected refused) {
                         request.replyTo().tell(new TransferOutcome.Rejected(refused.reason()));
                     } else {
                         transfer = request;
                     }
                 });
-            }
-            case RaftCommand.YieldLeadership _ -> {
-                return step(new Input.YieldLeadership());
-            }
-            case RaftCommand.Campaign _ -> {
-                return campaign(new Input.Campaign());
-            }
+            case RaftCommand.YieldLeadership _ -> step(new Input.YieldLeadership());
+            case RaftCommand.Campaign _ -> campaign(new Input.Campaign());
             case RaftCommand.PostponeCampaign wait -> {
                 firstCampaignMillis = core.leader().isPresent() ? Long.MIN_VALUE : nowMillis() + wait.millis();
-                return none();
+                yield none();
             }
-            case ElectionPermit.Granted _ -> {
-                return isBrokerStopping() ? none() : stepIf(electionPermit.onGranted(nowMillis()));
-            }
-            case RaftCommand.ReadIndex read -> {
-                return step(new Input.ReadIndex(read.readId()));
-            }
-            case RaftCommand.ReachabilityChanged changed -> {
-                return onReachabilityChanged(new NodeId(changed.brokerId()), changed.reachable());
-            }
+            case ElectionPermit.Granted _ ->
+                isBrokerStopping() ? none() : stepIf(electionPermit.onGranted(nowMillis()));
+            case RaftCommand.ReadIndex read -> step(new Input.ReadIndex(read.readId()));
+            case RaftCommand.ReachabilityChanged changed ->
+                onReachabilityChanged(new NodeId(changed.brokerId()), changed.reachable());
             case RaftCommand.GetStatus get -> {
                 get.replyTo().tell(core.status());
-                return none();
+                yield none();
             }
             case RaftCommand.CheckIdle check -> {
                 Optional<IdleState> idle = idleState(check.brokersAllowedToLag())
                         .filter(state -> state.last().index() == check.index());
                 passivated = check.stop() && idle.isPresent();
                 check.result().accept(idle);
-                return none();
+                yield none();
             }
-            default -> {
-                return Done.UNHANDLED;
-            }
-        }
+            default -> Done.UNHANDLED;
+        };
     }
 
     private Optional<IdleState> idleState(Set<Integer> brokersAllowedToLag) {
@@ -458,7 +429,7 @@ final class RaftMember {
     }
 
     private Result onLogEvent(LogWriter.Event event) {
-        switch (event) {
+        return switch (event) {
             case LogWriter.Durable durable -> {
                 // an older epoch may refer to entries that have since been truncated
                 if (durable.epoch() == core.logEpoch()) {
@@ -472,22 +443,20 @@ final class RaftMember {
                         parent.tell(new RaftEvent.CaughtUp());
                     }
                 }
-                return step(new Input.Durable(durable.epoch(), durable.position()));
+                yield step(new Input.Durable(durable.epoch(), durable.position()));
             }
             case LogWriter.ChunkStored stored -> {
                 group.onCatchUp().run();
-                return step(new Input.ChunkStored(
+                yield step(new Input.ChunkStored(
                         stored.received().bytes(), stored.received().endOffset()));
             }
             case LogWriter.PrefixTruncated truncated -> {
                 var result = step(new Input.PrefixTruncated(truncated.start()));
                 onPrefixTruncationDone();
-                return result;
+                yield result;
             }
-            default -> {
-                return Done.UNHANDLED;
-            }
-        }
+            default -> Done.UNHANDLED;
+        };
     }
 
     private Result onPropose(RaftCommand.Propose propose) {

@@ -106,62 +106,26 @@ public final class RaftMessageCodec {
     }
 
     private static byte typeOf(Message message) {
-        switch (message) {
-            case Message.AppendRequest _ -> {
-                return 1;
-            }
-            case Message.AppendAccepted _ -> {
-                return 2;
-            }
-            case Message.AppendRejected _ -> {
-                return 3;
-            }
-            case Message.VoteRequest _ -> {
-                return 4;
-            }
-            case Message.VoteResponse _ -> {
-                return 5;
-            }
-            case Message.PreVoteRequest _ -> {
-                return 6;
-            }
-            case Message.PreVoteResponse _ -> {
-                return 7;
-            }
-            case Message.Quiesce _ -> {
-                return 8;
-            }
-            case Message.TimeoutNow _ -> {
-                return 9;
-            }
-            case Message.LeadershipProbe _ -> {
-                return 10;
-            }
-            case Message.LeadershipConfirmed _ -> {
-                return 11;
-            }
-            case Message.ReadIndexRequest _ -> {
-                return 12;
-            }
-            case Message.ReadIndexResponse _ -> {
-                return 13;
-            }
-            case Message.InstallSnapshot _ -> {
-                return 14;
-            }
-            case Message.SnapshotReceived _ -> {
-                return 15;
-            }
-            case Message.RebuildRequest _ -> {
-                return 16;
-            }
-            case Message.Resigned _ -> {
-                return 17;
-            }
-            case Message.Superseded _ -> {
-                return 18;
-            }
-        }
+        return switch (message) {
+            case Message.AppendRequest _ -> 1;
+            case Message.AppendAccepted _ -> 2;
+            case Message.AppendRejected _ -> 3;
+            case Message.VoteRequest _ -> 4;
+            case Message.VoteResponse _ -> 5;
+            case Message.PreVoteRequest _ -> 6;
+            case Message.PreVoteResponse _ -> 7;
+            case Message.Quiesce _ -> 8;
+            case Message.TimeoutNow _ -> 9;
+            case Message.LeadershipProbe _ -> 10;
+            case Message.LeadershipConfirmed _ -> 11;
+            case Message.ReadIndexRequest _ -> 12;
+            case Message.ReadIndexResponse _ -> 13;
+            case Message.InstallSnapshot _ -> 14;
+            case Message.SnapshotReceived _ -> 15;
+            case Message.RebuildRequest _ -> 16;
+            case Message.Resigned _ -> 17;
+            case Message.Superseded _ -> 18;
+        };
     }
 
     /**

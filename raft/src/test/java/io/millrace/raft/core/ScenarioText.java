@@ -24,37 +24,23 @@ final class ScenarioText {
     }
 
     private static String fields(Message message) {
-        switch (message) {
-            case Message.PreVoteRequest m -> {
-                return " last=" + position(m.lastPosition());
-            }
-            case Message.PreVoteResponse m -> {
-                return m.granted() ? " granted" : " refused";
-            }
-            case Message.VoteRequest m -> {
-                return " last=" + position(m.lastPosition()) + (m.byTransfer() ? " byTransfer" : "");
-            }
-            case Message.VoteResponse m -> {
-                return m.granted() ? " granted" : " refused";
-            }
+        return switch (message) {
+            case Message.PreVoteRequest m -> " last=" + position(m.lastPosition());
+            case Message.PreVoteResponse m -> m.granted() ? " granted" : " refused";
+            case Message.VoteRequest m -> " last=" + position(m.lastPosition()) + (m.byTransfer() ? " byTransfer" : "");
+            case Message.VoteResponse m -> m.granted() ? " granted" : " refused";
             case Message.AppendRequest m -> {
                 String entries =
                         m.entries().stream().map(e -> position(e.position())).collect(joining(" "));
-                return " prev=" + position(m.previous()) + " [" + entries + "] commit=" + m.commitIndex();
+                yield " prev=" + position(m.previous()) + " [" + entries + "] commit=" + m.commitIndex();
             }
-            case Message.AppendAccepted m -> {
-                return " match=" + m.matchIndex() + incarnation(m.incarnation()) + (m.recovered() ? "" : " recovering");
-            }
-            case Message.AppendRejected m -> {
-                return " prev=" + m.previousIndex() + " hint=" + position(m.hint()) + incarnation(m.incarnation());
-            }
-            case Message.InstallSnapshot m -> {
-                return " last=" + position(m.snapshot().position());
-            }
-            default -> {
-                return message instanceof Message.Quiesce m ? " last=" + position(m.last()) : "";
-            }
-        }
+            case Message.AppendAccepted m ->
+                " match=" + m.matchIndex() + incarnation(m.incarnation()) + (m.recovered() ? "" : " recovering");
+            case Message.AppendRejected m ->
+                " prev=" + m.previousIndex() + " hint=" + position(m.hint()) + incarnation(m.incarnation());
+            case Message.InstallSnapshot m -> " last=" + position(m.snapshot().position());
+            default -> message instanceof Message.Quiesce m ? " last=" + position(m.last()) : "";
+        };
     }
 
     static List<String> effects(HardState before, Output out) {

@@ -69,20 +69,19 @@ public final class SchedulerEffects {
     }
 
     CompletionStage<Optional<Effect.Result>> perform(Effect effect, int partition) {
-        switch (effect) {
+        return switch (effect) {
             case SchedulerEffect.Write it -> {
                 Owner owner = Owner.ofAccount(it.entries().get(0).getAccount());
-                return CompletableFuture.completedFuture(it.entries())
+                yield CompletableFuture.completedFuture(it.entries())
                         .thenApply(this::requireStorage)
                         .thenCompose(entries -> payloads.as(owner).read(partition, entries))
                         .thenCompose(records -> write(owner, partition, it, records))
                         .thenApply(Optional::of);
             }
-            case SchedulerEffect.Copy it -> {
-                return payloads.as(Owner.NONE)
+            case SchedulerEffect.Copy it ->
+                payloads.as(Owner.NONE)
                         .copy(partition, it.entries())
                         .thenApply(offsets -> Optional.of(new SchedulerEffect.Copied(it.entries(), offsets)));
-            }
             case SchedulerEffect.ReportLost it -> {
                 IndexEntry entry = it.entry();
                 LOG.error(
@@ -94,13 +93,12 @@ public final class SchedulerEffects {
                         partition,
                         entry.getPayloadOffset(),
                         CoordinatorSettings.Unreadable.LOST_PAYLOAD);
-                return CompletableFuture.completedFuture(Optional.empty());
+                yield CompletableFuture.completedFuture(Optional.empty());
             }
-            case SchedulerEffect.Truncate it -> {
-                return payloads.as(Owner.NONE).truncate(partition, it.offset()).thenApply(done -> Optional.empty());
-            }
+            case SchedulerEffect.Truncate it ->
+                payloads.as(Owner.NONE).truncate(partition, it.offset()).thenApply(done -> Optional.empty());
             default -> throw new IllegalStateException("unexpected effect: " + effect);
-        }
+        };
     }
 
     /** Fails the attempt while the target's owner is over its storage quota. The messages then wait. */

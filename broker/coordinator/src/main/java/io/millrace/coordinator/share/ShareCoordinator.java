@@ -139,19 +139,17 @@ public final class ShareCoordinator
 
     @Override
     public CompletionStage<Optional<Effect.Result>> perform(Effect effect) {
-        switch (effect) {
-            case ShareEffect.Scan scan -> {
-                return scanner.thenCompose(it -> it.scan(scan)).thenApply(Optional::of);
-            }
-            case ShareEffect.WriteDeadLetters write -> {
-                return deadLetters.thenCompose(it -> it.write(write)).thenApply(Optional::of);
-            }
+        return switch (effect) {
+            case ShareEffect.Scan scan ->
+                scanner.thenCompose(it -> it.scan(scan)).thenApply(Optional::of);
+            case ShareEffect.WriteDeadLetters write ->
+                deadLetters.thenCompose(it -> it.write(write)).thenApply(Optional::of);
             case ShareEffect.Count count -> {
                 counter.accept(count.outcome(), count.messages());
-                return CompletableFuture.completedFuture(Optional.empty());
+                yield CompletableFuture.completedFuture(Optional.empty());
             }
             default -> throw new IllegalStateException("unexpected effect: " + effect);
-        }
+        };
     }
 
     @Override

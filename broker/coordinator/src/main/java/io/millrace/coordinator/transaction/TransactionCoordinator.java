@@ -143,25 +143,23 @@ public final class TransactionCoordinator
 
     @Override
     public CompletionStage<Optional<Effect.Result>> perform(Effect effect) {
-        switch (effect) {
-            case TransactionEffect.PartitionMarker it -> {
-                return markers.thenCompose(writer -> writer.write(it.partition(), it.marker()))
+        return switch (effect) {
+            case TransactionEffect.PartitionMarker it ->
+                markers.thenCompose(writer -> writer.write(it.partition(), it.marker()))
                         .thenApply(done -> Optional.of(it.result()));
-            }
-            case TransactionEffect.GroupMarker it -> {
-                return markers.thenCompose(writer -> writer.write(it.group(), it.marker(), it.owner()))
+            case TransactionEffect.GroupMarker it ->
+                markers.thenCompose(writer -> writer.write(it.group(), it.marker(), it.owner()))
                         .thenApply(done -> Optional.of(it.result()));
-            }
             case TransactionEffect.CountOutcome it -> {
                 onDecided.accept(it.outcome());
-                return CompletableFuture.completedFuture(Optional.empty());
+                yield CompletableFuture.completedFuture(Optional.empty());
             }
             case TransactionEffect.CountEviction _ -> {
                 onEvicted.run();
                 evictedAtMillis = wallMillis.getAsLong();
-                return CompletableFuture.completedFuture(Optional.empty());
+                yield CompletableFuture.completedFuture(Optional.empty());
             }
             default -> throw new IllegalStateException("unexpected effect: " + effect);
-        }
+        };
     }
 }

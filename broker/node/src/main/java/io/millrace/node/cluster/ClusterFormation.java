@@ -300,37 +300,31 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
         FormationRules rules = new FormationRules(
                 self, settings.hasSeeds(), seeds(), contacts, Map.copyOf(responses), client.securityMismatches());
         FormationRules.Step step = rules.next(searched(), bootstrapDelay);
-        switch (step) {
-            case FormationRules.Wait wait -> {
-                return waitBecause(wait.reason());
-            }
+        return switch (step) {
+            case FormationRules.Wait wait -> waitBecause(wait.reason());
             case FormationRules.Hold hold -> {
                 listener.accept(Event.HELD);
-                return waitBecause(hold.reason());
+                yield waitBecause(hold.reason());
             }
-            case FormationRules.Reset _ -> {
-                return finish(Event.RESET_ADMITTED);
-            }
-            case FormationRules.Refuse refusal -> {
-                return refuse(new InvalidSettingsException(List.of(refusal.reason())));
-            }
+            case FormationRules.Reset _ -> finish(Event.RESET_ADMITTED);
+            case FormationRules.Refuse refusal -> refuse(new InvalidSettingsException(List.of(refusal.reason())));
             case FormationRules.Adopt adopt -> {
                 getContext()
                         .getLog()
                         .info("Found cluster {}", adopt.cluster().identity().clusterId());
-                return bind(adopt.cluster()) ? decide() : Behaviors.stopped();
+                yield bind(adopt.cluster()) ? decide() : Behaviors.stopped();
             }
             case FormationRules.Connect connect -> {
                 connect(connect);
-                return isRestoreAccepted(connect.offersRestore())
+                yield isRestoreAccepted(connect.offersRestore())
                         ? finish(Event.RESTORE_ACCEPTED)
                         : waitBecause(connect.problem());
             }
             case FormationRules.Form _ -> {
                 requestSupport(self, rules);
-                return this;
+                yield this;
             }
-        }
+        };
     }
 
     private void connect(FormationRules.Connect step) {

@@ -150,9 +150,10 @@ final class PeerClient {
     private HttpURLConnection open(Endpoint peer, String name) throws IOException {
         // The peer may not know the name by which this broker calls it, but it accepts every address as Host.
         String address = InetAddress.getByName(peer.host()).getHostAddress();
-        String host = address.contains(":") ? "[" + address + "]" : address;
+        String literal = address.contains(":") ? "[" + address + "]" : address;
         String scheme = tls.isPresent() ? "https" : "http";
-        URL url = URI.create(scheme + "://" + host + ":" + peer.port() + "/bootstrap/v1/" + name).toURL();
+        URL url = URI.create(scheme + "://" + literal + ":" + peer.port() + "/bootstrap/v1/" + name)
+                .toURL();
         HttpURLConnection connection = (HttpURLConnection) url.openConnection(Proxy.NO_PROXY);
         if (connection instanceof HttpsURLConnection https) {
             BrokerTls own = tls.orElseThrow();

@@ -570,29 +570,20 @@ final class ReplicaLifecycle {
     }
 
     private MemberReport reportOf(LifecycleState reported) {
-        switch (reported) {
-            case Passive passive -> {
-                return new MemberReport(
+        return switch (reported) {
+            case Passive passive ->
+                new MemberReport(
                         MemberReport.Kind.PASSIVE, passive.stored().raft().last());
-            }
-            case Passivating passivating -> {
-                return reportOf(passivating.previous());
-            }
-            case Idle idle -> {
-                return new MemberReport(
-                        MemberReport.Kind.IDLE_LEADER, idle.log().last());
-            }
+            case Passivating passivating -> reportOf(passivating.previous());
+            case Idle idle ->
+                new MemberReport(MemberReport.Kind.IDLE_LEADER, idle.log().last());
             case Draining draining
-            when draining.log().filter(log -> log.leader() == id.brokerId()).isPresent() -> {
-                return new MemberReport(
+            when draining.log().filter(log -> log.leader() == id.brokerId()).isPresent() ->
+                new MemberReport(
                         MemberReport.Kind.IDLE_LEADER, draining.log().get().last());
-            }
-            default -> {
-                return reported.takesSlot() && !(reported instanceof Stopping)
-                        ? MemberReport.ACTIVE
-                        : MemberReport.UNKNOWN;
-            }
-        }
+            default ->
+                reported.takesSlot() && !(reported instanceof Stopping) ? MemberReport.ACTIVE : MemberReport.UNKNOWN;
+        };
     }
 
     boolean hasPeerOn(int broker) {

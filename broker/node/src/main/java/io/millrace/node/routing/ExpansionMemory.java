@@ -17,8 +17,7 @@ public final class ExpansionMemory {
     private final InFlightKind requests;
 
     /** Completes when the last write in the queue has passed on its turn. */
-    private final AtomicReference<CompletableFuture<Void>> lastTurn =
-            new AtomicReference<>(CompletableFuture.allOf());
+    private final AtomicReference<CompletableFuture<Void>> lastTurn = new AtomicReference<>(CompletableFuture.allOf());
 
     ExpansionMemory(InFlightKind requests) {
         this.requests = requests;

@@ -14,38 +14,31 @@ final class SequenceErrors {
     static ApiError of(PartitionReply.SequenceRejected refused, PartitionTarget target) {
         ProducerBatch batch = refused.batch();
         long producerId = batch.producerId();
-        switch (refused.verdict()) {
-            case SequenceVerdict.Fenced fenced -> {
-                return new RecordError.ProducerFenced(
+        return switch (refused.verdict()) {
+            case SequenceVerdict.Fenced fenced ->
+                new RecordError.ProducerFenced(
                         target.topic(), target.partition(), producerId, batch.epoch(), fenced.currentEpoch());
-            }
-            case SequenceVerdict.OutOfOrder outOfOrder -> {
-                return new RecordError.OutOfOrderSequence(
+            case SequenceVerdict.OutOfOrder outOfOrder ->
+                new RecordError.OutOfOrderSequence(
                         target.topic(),
                         target.partition(),
                         producerId,
                         batch.baseSequence(),
                         outOfOrder.expectedSequence());
-            }
-            case SequenceVerdict.DuplicateTooOld _ -> {
-                return new RecordError.DuplicateTooOld(
-                        target.topic(), target.partition(), producerId, batch.baseSequence());
-            }
-            case SequenceVerdict.TransactionEnded _ -> {
-                return new TransactionError.InvalidTransactionState(
+            case SequenceVerdict.DuplicateTooOld _ ->
+                new RecordError.DuplicateTooOld(target.topic(), target.partition(), producerId, batch.baseSequence());
+            case SequenceVerdict.TransactionEnded _ ->
+                new TransactionError.InvalidTransactionState(
                         "",
                         "the write of producer " + producerId + " with epoch " + batch.epoch() + " to partition "
                                 + target.partition() + " of topic " + target.topic()
                                 + " is not part of the producer's open transaction");
-            }
-            case SequenceVerdict.TooManyTransactions full -> {
-                return new TransactionError.TransactionLimitReached(
+            case SequenceVerdict.TooManyTransactions full ->
+                new TransactionError.TransactionLimitReached(
                         (full.aborted() ? "retained aborted" : "open") + " transactions in a partition", full.limit());
-            }
-            case SequenceVerdict.UnknownProducer _ -> {
-                return new RecordError.UnknownProducer(target.topic(), target.partition(), producerId);
-            }
+            case SequenceVerdict.UnknownProducer _ ->
+                new RecordError.UnknownProducer(target.topic(), target.partition(), producerId);
             default -> throw new IllegalStateException("Unhandled verdict: " + refused.verdict());
-        }
+        };
     }
 }

@@ -44,7 +44,8 @@ final class JsonCompatibility {
 
     List<String> problems(Subschema reader, Subschema writer) {
         try {
-            return Optional.ofNullable(check(List.of(writer), reader, "$")).stream().toList();
+            return Optional.ofNullable(check(List.of(writer), reader, "$")).stream()
+                    .toList();
         } catch (SchemaException e) {
             return List.of("$: compatibility cannot be decided: " + e.getMessage());
         }

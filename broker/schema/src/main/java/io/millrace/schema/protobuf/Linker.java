@@ -154,7 +154,8 @@ final class Linker {
     private static void checkMessage(Descriptor type) {
         List<FieldDescriptor> fields = type.getFields();
         if (type.getOptions().getMapEntry()) {
-            var shape = fields.stream().map(field -> field.isRepeated() || field.isRequired() ? "" : field.getName() + field.getNumber());
+            var shape = fields.stream()
+                    .map(field -> field.isRepeated() || field.isRequired() ? "" : field.getName() + field.getNumber());
             check(shape.toList().equals(List.of("key1", "value2")), type, "a map entry needs a key and a value");
             check(MAP_KEYS.contains(fields.get(0).getJavaType()), type, "a map key must be an integer, bool or string");
         }

@@ -511,22 +511,22 @@ public final class ManagementServer {
 
     /** Returns the error for a body that could not be read. If the connection broke, no client receives it anyway. */
     private HttpResponse unreadableBody(HttpRequest request, Throwable problem) {
-        HttpResponse response;
-        switch (problem) {
-            case ApiException _ -> response = ErrorResponses.of(problem);
-            case EntityStreamException _ -> response = malformed("its body is incomplete or has an invalid chunk");
+
+        HttpResponse response = switch (problem) {
+            case ApiException _ -> ErrorResponses.of(problem);
+            case EntityStreamException _ -> malformed("its body is incomplete or has an invalid chunk");
             case TimeoutException _ ->
-                response = ErrorResponses.of(
+                ErrorResponses.of(
                         408,
                         "BODY_TOO_SLOW",
                         "the request body did not arrive within "
                                 + limits.bodyTimeout().toMillis() + " ms");
             default ->
-                response = ErrorResponses.of(
+                ErrorResponses.of(
                         413,
                         "BODY_TOO_LARGE",
                         "the request body exceeds the limit of " + bodyBytesMax(request) + " bytes");
-        }
+        };
         return response.addHeader(Connection.create("close"));
     }
 

@@ -75,93 +75,49 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
 
     @Override
     public String manifest(Object message) {
-        switch (message) {
+        return switch (message) {
             case PartitionCommand.Produce produce -> {
                 if (produce.imported()) {
-                    return PRODUCE_IMPORTED;
+                    yield PRODUCE_IMPORTED;
                 } else if (produce.timed()) {
-                    return PRODUCE_TIMED;
+                    yield PRODUCE_TIMED;
                 }
                 String plain = produce.hashes().sizeBytes() == 0 ? PRODUCE : PRODUCE_HASHED;
-                return produce.transactionNumber() == 0 ? plain : PRODUCE_IN_TRANSACTION;
+                yield produce.transactionNumber() == 0 ? plain : PRODUCE_IN_TRANSACTION;
             }
-            case PartitionCommand.DescribeProducers describe -> {
-                return describe.withTimestamps() ? DESCRIBE_PRODUCERS_WITH_TIMESTAMPS : DESCRIBE_PRODUCERS;
-            }
-            case PartitionReply.Producers reply -> {
-                return ProducerWireFormat.hasTimestamps(reply.producers()) ? PRODUCERS_WITH_TIMESTAMPS : PRODUCERS;
-            }
-            case PartitionCommand.Fetch _ -> {
-                return FETCH;
-            }
-            case PartitionCommand.CancelFetch _ -> {
-                return CANCEL_FETCH;
-            }
+            case PartitionCommand.DescribeProducers describe ->
+                describe.withTimestamps() ? DESCRIBE_PRODUCERS_WITH_TIMESTAMPS : DESCRIBE_PRODUCERS;
+            case PartitionReply.Producers reply ->
+                ProducerWireFormat.hasTimestamps(reply.producers()) ? PRODUCERS_WITH_TIMESTAMPS : PRODUCERS;
+            case PartitionCommand.Fetch _ -> FETCH;
+            case PartitionCommand.CancelFetch _ -> CANCEL_FETCH;
             case PartitionReply.Produced produced -> {
                 if (produced.timings().isPresent()) {
-                    return PRODUCED_WITH_TIMINGS;
+                    yield PRODUCED_WITH_TIMINGS;
                 }
-                return produced.duplicates().isEmpty() ? PRODUCED : PRODUCED_WITH_DUPLICATES;
+                yield produced.duplicates().isEmpty() ? PRODUCED : PRODUCED_WITH_DUPLICATES;
             }
-            case PartitionReply.SequenceRejected _ -> {
-                return SEQUENCE_REJECTED;
-            }
-            case PartitionReply.Fetched _ -> {
-                return FETCHED;
-            }
-            case PartitionCommand.GetOffsets _ -> {
-                return GET_OFFSETS;
-            }
-            case PartitionCommand.DeleteRecords _ -> {
-                return DELETE_RECORDS;
-            }
-            case PartitionCommand.GetStatus _ -> {
-                return GET_STATUS;
-            }
-            case PartitionReply.Offsets _ -> {
-                return OFFSETS;
-            }
-            case PartitionCommand.Coordinate _ -> {
-                return COORDINATE;
-            }
-            case PartitionReply.Coordinated _ -> {
-                return COORDINATED;
-            }
-            case PartitionCommand.TransferLeadership _ -> {
-                return TRANSFER;
-            }
-            case PartitionReply.LeadershipTransferred _ -> {
-                return LEADERSHIP_TRANSFERRED;
-            }
-            case PartitionReply.TransferFailed _ -> {
-                return TRANSFER_FAILED;
-            }
-            case PartitionReply.NotLeader _ -> {
-                return NOT_LEADER;
-            }
-            case PartitionReply.OffsetOutOfRange _ -> {
-                return OUT_OF_RANGE;
-            }
-            case PartitionReply.Overloaded _ -> {
-                return OVERLOADED;
-            }
-            case PartitionReply.DiskFull _ -> {
-                return DISK_FULL;
-            }
-            case PartitionReply.NotEnoughReplicas _ -> {
-                return NOT_ENOUGH_REPLICAS;
-            }
-            case PartitionReply.OutcomeUnknown _ -> {
-                return OUTCOME_UNKNOWN;
-            }
-            case PartitionReply.ReplicaFailed _ -> {
-                return FAILED;
-            }
-            case ReplicaMessage.Open _ -> {
-                return OPEN;
-            }
+            case PartitionReply.SequenceRejected _ -> SEQUENCE_REJECTED;
+            case PartitionReply.Fetched _ -> FETCHED;
+            case PartitionCommand.GetOffsets _ -> GET_OFFSETS;
+            case PartitionCommand.DeleteRecords _ -> DELETE_RECORDS;
+            case PartitionCommand.GetStatus _ -> GET_STATUS;
+            case PartitionReply.Offsets _ -> OFFSETS;
+            case PartitionCommand.Coordinate _ -> COORDINATE;
+            case PartitionReply.Coordinated _ -> COORDINATED;
+            case PartitionCommand.TransferLeadership _ -> TRANSFER;
+            case PartitionReply.LeadershipTransferred _ -> LEADERSHIP_TRANSFERRED;
+            case PartitionReply.TransferFailed _ -> TRANSFER_FAILED;
+            case PartitionReply.NotLeader _ -> NOT_LEADER;
+            case PartitionReply.OffsetOutOfRange _ -> OUT_OF_RANGE;
+            case PartitionReply.Overloaded _ -> OVERLOADED;
+            case PartitionReply.DiskFull _ -> DISK_FULL;
+            case PartitionReply.NotEnoughReplicas _ -> NOT_ENOUGH_REPLICAS;
+            case PartitionReply.OutcomeUnknown _ -> OUTCOME_UNKNOWN;
+            case PartitionReply.ReplicaFailed _ -> FAILED;
+            case ReplicaMessage.Open _ -> OPEN;
             default -> throw new IllegalArgumentException("Unsupported message type: " + message.getClass());
-        }
+        };
     }
 
     @Override
@@ -173,37 +129,26 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
 
     private int sizeBound(Object message) {
         int fixed = 1_024;
-        switch (message) {
-            case PartitionCommand.Produce produce -> {
-                return fixed + produce.sizeBytes();
-            }
-            case PartitionReply.Producers reply -> {
-                return fixed
-                        + ProducerWireFormat.PRODUCER_BYTES * reply.producers().size();
-            }
-            case PartitionReply.Produced produced -> {
-                return fixed
+        return switch (message) {
+            case PartitionCommand.Produce produce -> fixed + produce.sizeBytes();
+            case PartitionReply.Producers reply ->
+                fixed + ProducerWireFormat.PRODUCER_BYTES * reply.producers().size();
+            case PartitionReply.Produced produced ->
+                fixed
                         + ProducerWireFormat.DUPLICATE_BYTES
                                 * produced.duplicates().size();
-            }
-            case PartitionReply.Fetched fetched -> {
-                return fixed
+            case PartitionReply.Fetched fetched ->
+                fixed
                         + fetched.batches().sizeBytes()
                         + AbortedTransaction.BYTES * fetched.aborted().size();
-            }
-            case PartitionCommand.Coordinate coordinate -> {
-                return fixed + coordinate.request().sizeBytes();
-            }
-            case PartitionReply.Coordinated coordinated -> {
-                return fixed + coordinated.response().sizeBytes();
-            }
-            case PartitionReply.ReplicaFailed failed -> {
-                return fixed + 3 * failed.problem().length();
-            }
-            default -> {
-                return fixed;
-            }
-        }
+            case PartitionCommand.Coordinate coordinate ->
+                fixed + coordinate.request().sizeBytes();
+            case PartitionReply.Coordinated coordinated ->
+                fixed + coordinated.response().sizeBytes();
+            case PartitionReply.ReplicaFailed failed ->
+                fixed + 3 * failed.problem().length();
+            default -> fixed;
+        };
     }
 
     /** Always writes big-endian, whatever the order of the given buffer. */

@@ -103,33 +103,16 @@ public final class SequenceChart {
     }
 
     private static String labelOf(Message message) {
-        switch (message) {
-            case Message.AppendRequest append -> {
-                return append.entries().isEmpty()
-                        ? "AE"
-                        : "AE+" + append.entries().size();
-            }
-            case Message.AppendAccepted accepted -> {
-                return "ok" + accepted.matchIndex();
-            }
-            case Message.AppendRejected rejected -> {
-                return "no" + rejected.previousIndex();
-            }
-            case Message.VoteRequest _ -> {
-                return "vote?";
-            }
-            case Message.PreVoteRequest _ -> {
-                return "would?";
-            }
-            case Message.VoteResponse response -> {
-                return response.granted() ? "vote" : "no";
-            }
-            case Message.PreVoteResponse response -> {
-                return response.granted() ? "would" : "no";
-            }
-            default -> {
-                return message.getClass().getSimpleName().replaceAll("[a-z]", "");
-            }
-        }
+        return switch (message) {
+            case Message.AppendRequest append ->
+                append.entries().isEmpty() ? "AE" : "AE+" + append.entries().size();
+            case Message.AppendAccepted accepted -> "ok" + accepted.matchIndex();
+            case Message.AppendRejected rejected -> "no" + rejected.previousIndex();
+            case Message.VoteRequest _ -> "vote?";
+            case Message.PreVoteRequest _ -> "would?";
+            case Message.VoteResponse response -> response.granted() ? "vote" : "no";
+            case Message.PreVoteResponse response -> response.granted() ? "would" : "no";
+            default -> message.getClass().getSimpleName().replaceAll("[a-z]", "");
+        };
     }
 }

@@ -135,35 +135,22 @@ public final class Trace {
     }
 
     public static String describe(Object event) {
-        switch (event) {
-            case Input.Received received -> {
-                return describe(received.message());
-            }
-            case Lost lost -> {
-                return describe(lost.message()) + " is lost";
-            }
-            case Input.Sent sent -> {
-                return sent.lastIndex() < sent.firstIndex()
+        return switch (event) {
+            case Input.Received received -> describe(received.message());
+            case Lost lost -> describe(lost.message()) + " is lost";
+            case Input.Sent sent ->
+                sent.lastIndex() < sent.firstIndex()
                         ? "nothing to send to " + sent.to()
                         : "sent " + sent.firstIndex() + " to " + sent.lastIndex() + " to " + sent.to();
-            }
-            case Message message -> {
-                return message.from() + "→" + message.to() + " "
-                        + message.getClass().getSimpleName() + " term " + message.term() + details(message);
-            }
-            case Input.Durable durable -> {
-                return "durable up to " + describe(durable.position()) + " (epoch " + durable.logEpoch() + ")";
-            }
-            case Input.Propose propose -> {
-                return "propose " + propose.payloads().size();
-            }
-            case Input.TimePassed _ -> {
-                return "time passed";
-            }
-            default -> {
-                return event.toString();
-            }
-        }
+            case Message message ->
+                message.from() + "→" + message.to() + " " + message.getClass().getSimpleName() + " term "
+                        + message.term() + details(message);
+            case Input.Durable durable ->
+                "durable up to " + describe(durable.position()) + " (epoch " + durable.logEpoch() + ")";
+            case Input.Propose propose -> "propose " + propose.payloads().size();
+            case Input.TimePassed _ -> "time passed";
+            default -> event.toString();
+        };
     }
 
     private static String describe(LogPosition position) {
@@ -171,49 +158,27 @@ public final class Trace {
     }
 
     private static String details(Message message) {
-        switch (message) {
-            case Message.AppendRequest append -> {
-                return " after " + describe(append.previous()) + " +"
+        return switch (message) {
+            case Message.AppendRequest append ->
+                " after " + describe(append.previous()) + " +"
                         + append.entries().size() + " commit " + append.commitIndex();
-            }
-            case Message.LeadershipProbe probe -> {
-                return " round " + probe.round();
-            }
-            case Message.LeadershipConfirmed confirmed -> {
-                return " round " + confirmed.round();
-            }
-            case Message.Quiesce quiesce -> {
-                return " at " + describe(quiesce.last());
-            }
-            case Message.AppendAccepted accepted -> {
-                return " up to " + accepted.matchIndex();
-            }
-            case Message.AppendRejected rejected -> {
-                return " at " + rejected.previousIndex() + " hint " + describe(rejected.hint());
-            }
-            case Message.InstallSnapshot install -> {
-                return " " + describe(install.snapshot().position()) + " bytes from " + install.offset() + " +"
+            case Message.LeadershipProbe probe -> " round " + probe.round();
+            case Message.LeadershipConfirmed confirmed -> " round " + confirmed.round();
+            case Message.Quiesce quiesce -> " at " + describe(quiesce.last());
+            case Message.AppendAccepted accepted -> " up to " + accepted.matchIndex();
+            case Message.AppendRejected rejected ->
+                " at " + rejected.previousIndex() + " hint " + describe(rejected.hint());
+            case Message.InstallSnapshot install ->
+                " " + describe(install.snapshot().position()) + " bytes from " + install.offset() + " +"
                         + install.chunk().sizeBytes() + " of "
                         + install.snapshot().sizeBytes();
-            }
-            case Message.SnapshotReceived received -> {
-                return " " + describe(received.snapshot().position()) + " has " + received.bytes();
-            }
-            case Message.VoteRequest request -> {
-                return " log " + describe(request.lastPosition());
-            }
-            case Message.PreVoteRequest request -> {
-                return " log " + describe(request.lastPosition());
-            }
-            case Message.VoteResponse response -> {
-                return response.granted() ? " granted" : " refused";
-            }
-            case Message.PreVoteResponse response -> {
-                return response.granted() ? " granted" : " refused";
-            }
-            default -> {
-                return "";
-            }
-        }
+            case Message.SnapshotReceived received ->
+                " " + describe(received.snapshot().position()) + " has " + received.bytes();
+            case Message.VoteRequest request -> " log " + describe(request.lastPosition());
+            case Message.PreVoteRequest request -> " log " + describe(request.lastPosition());
+            case Message.VoteResponse response -> response.granted() ? " granted" : " refused";
+            case Message.PreVoteResponse response -> response.granted() ? " granted" : " refused";
+            default -> "";
+        };
     }
 }

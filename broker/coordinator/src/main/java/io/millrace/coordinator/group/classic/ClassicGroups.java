@@ -78,7 +78,8 @@ public final class ClassicGroups {
 
     /** Returns the principals of a group's members. */
     public Stream<Owner> owners(String name) {
-        return Optional.ofNullable(groups.get(name)).stream().flatMap(entry -> entry.group().owners());
+        return Optional.ofNullable(groups.get(name)).stream()
+                .flatMap(entry -> entry.group().owners());
     }
 
     /** Returns whether the member id or the instance id belongs to another principal than the caller. */

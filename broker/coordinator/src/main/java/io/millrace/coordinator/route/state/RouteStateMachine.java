@@ -189,7 +189,8 @@ public final class RouteStateMachine
                         ? replace(command.getName(), command.getCreate())
                         : create(command.getName(), command.getCreate());
             case DESCRIBE ->
-                found(Optional.ofNullable(routes.get(command.getName())).stream().map(RouteState::summaryWithPartitions));
+                found(Optional.ofNullable(routes.get(command.getName())).stream()
+                        .map(RouteState::summaryWithPartitions));
             case LIST_ALL -> found(routes.values().stream().map(RouteState::summary));
             case PAUSED -> withRoute(command, route -> setPaused(route, command.getPaused()));
             case TAKE_OVER ->

@@ -108,30 +108,22 @@ public final class Registrar extends AbstractBehavior<Registrar.Command> {
 
     private Behavior<Command> onReplied(Replied message) {
         ControllerReply reply = message.reply();
-        switch (reply) {
+        return switch (reply) {
             case ControllerReply.BrokerRegistered registered -> {
                 listener.tell(new Registered(registered.metadataIndex()));
-                return Behaviors.stopped();
+                yield Behaviors.stopped();
             }
-            case ControllerReply.WrongCluster wrong -> {
-                return refuse("this broker's data belongs to cluster " + wrong.actual()
+            case ControllerReply.WrongCluster wrong ->
+                refuse("this broker's data belongs to cluster " + wrong.actual()
                         + ", but the brokers found are cluster " + wrong.expected()
                         + ": check millrace.data-dir and millrace.cluster.seeds");
-            }
-            case ControllerReply.BrokerIdTaken taken -> {
-                return onIdTaken(taken);
-            }
+            case ControllerReply.BrokerIdTaken taken -> onIdTaken(taken);
             case ControllerReply.Failed failed
-            when failed.error() instanceof RequestError.InvalidRequest invalid -> {
-                return refuse("the controller rejected this broker: " + invalid.problem());
-            }
-            case ControllerReply.Unavailable unavailable -> {
-                return retry(unavailable.problem());
-            }
-            default -> {
-                return retry("the outcome of the registration is unknown");
-            }
-        }
+            when failed.error() instanceof RequestError.InvalidRequest invalid ->
+                refuse("the controller rejected this broker: " + invalid.problem());
+            case ControllerReply.Unavailable unavailable -> retry(unavailable.problem());
+            default -> retry("the outcome of the registration is unknown");
+        };
     }
 
     private Behavior<Command> onIdTaken(ControllerReply.BrokerIdTaken taken) {

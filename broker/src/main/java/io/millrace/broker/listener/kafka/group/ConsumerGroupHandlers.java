@@ -141,14 +141,9 @@ public final class ConsumerGroupHandlers {
      * APIs report it as stale.
      */
     private static short heartbeatError(ApiError error, ConsumerGroupHeartbeatRequestData data) {
-        switch (error) {
-            case GroupError.InstanceIdInUse _
-            when data.memberEpoch() != 0 -> {
-                return Errors.FENCED_INSTANCE_ID.code();
-            }
-            case GroupError.FencedMemberEpoch _ -> {
-                return Errors.FENCED_MEMBER_EPOCH.code();
-            }
+        return switch (error) {
+            case GroupError.InstanceIdInUse _ when data.memberEpoch() != 0 -> Errors.FENCED_INSTANCE_ID.code();
+            case GroupError.FencedMemberEpoch _ -> Errors.FENCED_MEMBER_EPOCH.code();
             case RequestError.InvalidRequest invalid -> {
                 Errors code = switch (invalid.field()) {
                     case "assignor" -> Errors.UNSUPPORTED_ASSIGNOR;
@@ -156,12 +151,10 @@ public final class ConsumerGroupHandlers {
                     case ConsumerGroupApi.PROTOCOL_FIELD -> Errors.GROUP_ID_NOT_FOUND;
                     default -> Errors.INVALID_REQUEST;
                 };
-                return code.code();
+                yield code.code();
             }
-            default -> {
-                return GroupCalls.code(error);
-            }
-        }
+            default -> GroupCalls.code(error);
+        };
     }
 
     private CompletionStage<ConsumerGroupDescribeResponseData> describe(

@@ -93,21 +93,12 @@ final class GroupOffsetHandlers {
     }
 
     private static short partitionCode(ApiError error, boolean byId) {
-        switch (error) {
-            case TopicError.UnknownTopic _
-            when byId -> {
-                return Errors.UNKNOWN_TOPIC_ID.code();
-            }
-            case RecordError.MessageTooLarge _ -> {
-                return Errors.OFFSET_METADATA_TOO_LARGE.code();
-            }
-            case GroupError.GroupNotEmpty _ -> {
-                return Errors.GROUP_SUBSCRIBED_TO_TOPIC.code();
-            }
-            default -> {
-                return KafkaErrors.of(error).code();
-            }
-        }
+        return switch (error) {
+            case TopicError.UnknownTopic _ when byId -> Errors.UNKNOWN_TOPIC_ID.code();
+            case RecordError.MessageTooLarge _ -> Errors.OFFSET_METADATA_TOO_LARGE.code();
+            case GroupError.GroupNotEmpty _ -> Errors.GROUP_SUBSCRIBED_TO_TOPIC.code();
+            default -> KafkaErrors.of(error).code();
+        };
     }
 
     CompletionStage<OffsetCommitResponseData> commit(OffsetCommitRequestData data, KafkaRequest request) {

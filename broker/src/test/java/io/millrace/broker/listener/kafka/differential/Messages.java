@@ -105,7 +105,7 @@ final class Messages {
 
     /** Returns the fields that the version has. Error codes become names, and batches are decoded. */
     static JsonNode toJson(Object value, int version) throws ReflectiveOperationException {
-        switch (value) {
+        return switch (value) {
             case Message _ -> {
                 ObjectNode object = JSON.createObjectNode();
                 for (Field field : fields(value.getClass(), version)) {
@@ -116,22 +116,18 @@ final class Messages {
                             field.getName(),
                             toJson(isError ? Errors.forCode((Short) content).name() : content, version));
                 }
-                return object;
+                yield object;
             }
             case Collection<?> elements -> {
                 ArrayNode array = JSON.createArrayNode();
                 for (Object element : elements) {
                     array.add(toJson(element, version));
                 }
-                return array;
+                yield array;
             }
-            case MemoryRecords records -> {
-                return Batches.decode(records.buffer());
-            }
-            default -> {
-                return JSON.valueToTree(value instanceof Uuid ? value.toString() : value);
-            }
-        }
+            case MemoryRecords records -> Batches.decode(records.buffer());
+            default -> JSON.valueToTree(value instanceof Uuid ? value.toString() : value);
+        };
     }
 
     private static List<Field> fields(Class<?> message, int version) throws ReflectiveOperationException {

@@ -138,26 +138,14 @@ final class View {
     }
 
     private static Optional<Position> positionOf(Event event) {
-        switch (event) {
-            case Read read -> {
-                return Optional.of(read.position());
-            }
-            case Appended appended -> {
-                return Optional.of(appended.position());
-            }
-            case Committed committed -> {
-                return Optional.of(committed.next());
-            }
-            case Trimmed trimmed -> {
-                return Optional.of(trimmed.before());
-            }
-            case Settled settled -> {
-                return Optional.of(settled.delivery().position());
-            }
-            default -> {
-                return Optional.empty();
-            }
-        }
+        return switch (event) {
+            case Read read -> Optional.of(read.position());
+            case Appended appended -> Optional.of(appended.position());
+            case Committed committed -> Optional.of(committed.next());
+            case Trimmed trimmed -> Optional.of(trimmed.before());
+            case Settled settled -> Optional.of(settled.delivery().position());
+            default -> Optional.empty();
+        };
     }
 
     private Set<SwitchKind> switchKinds() {
