@@ -66,6 +66,12 @@ class MutatedClusterTest {
     static final List<Mutant> SELECTED_MUTANTS = Scale.CURRENT.sample(MUTANTS);
 
     @ParameterizedTest(name = "{0}")
+    @FieldSource("MUTANTS")
+    void patchMatchesItsSource(Mutant mutant) throws IOException {
+        assertThat(MutatedSources.patchedSources(mutant.patches())).isNotEmpty();
+    }
+
+    @ParameterizedTest(name = "{0}")
     @FieldSource("SELECTED_MUTANTS")
     @Tag("mutants")
     void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {

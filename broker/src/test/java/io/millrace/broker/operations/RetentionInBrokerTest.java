@@ -103,7 +103,7 @@ class RetentionInBrokerTest {
             StreamObserver<ReceiveRequest> worker = subscribe(broker, received, "jobs", "audited");
             Await.until("all messages are leased", () -> received.get() > count);
 
-            long unfinished = count - 5;
+            long unfinished = count - 5L;
             acknowledge(worker, "audited", LongStream.of(0));
             acknowledge(worker, "jobs", LongStream.range(0, count).filter(offset -> offset != unfinished));
 

@@ -309,7 +309,7 @@ class ClusterReassignmentPlannerTest {
         alive.removeAll(lost);
         metadata = isLost ? metadata : drain(metadata, gone);
         List<Integer> stay = new ArrayList<>(all);
-        stay.remove((Integer) gone);
+        stay.remove(Integer.valueOf(gone));
 
         Set<ClusterReassignmentPlanner.BlockedPartition> blocked = new HashSet<>(
                 ClusterReassignmentPlanner.plan(metadata, alive, Set.of(), lost).blocked());

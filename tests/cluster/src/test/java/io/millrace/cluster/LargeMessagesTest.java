@@ -147,7 +147,6 @@ class LargeMessagesTest {
     }
 
     private boolean isIntact(@Nullable Bytes read) {
-        return Bytes.wrap(value).equals(read)
-                || Bytes.wrap(new byte[value.length]).equals(read);
+        return read != null && (read.equals(Bytes.wrap(value)) || read.equals(Bytes.wrap(new byte[value.length])));
     }
 }

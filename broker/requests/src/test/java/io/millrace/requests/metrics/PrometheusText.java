@@ -1,5 +1,7 @@
 package io.millrace.requests.metrics;
 
+import static java.util.Objects.requireNonNull;
+
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -143,7 +145,8 @@ public final class PrometheusText {
             Map<String, String> labels = new TreeMap<>(sample.labels());
             String bound = labels.remove("le");
             if (sample.name().endsWith("_bucket")) {
-                series.computeIfAbsent(labels, key -> new TreeMap<>()).put(value(bound), sample.value());
+                series.computeIfAbsent(labels, key -> new TreeMap<>())
+                        .put(value(requireNonNull(bound)), sample.value());
             } else if (sample.name().endsWith("_count")) {
                 counts.put(labels, sample.value());
             }

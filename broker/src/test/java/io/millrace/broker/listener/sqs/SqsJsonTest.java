@@ -6,10 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class SqsJsonTest {
-    record Request(String queueUrl, List<String> names, Map<String, MessageAttribute> attributes) {}
+    record Request(@Nullable String queueUrl, List<String> names, Map<String, MessageAttribute> attributes) {}
 
     private static Request read(String json) {
         return SqsJson.read(json.replace('\'', '"').getBytes(StandardCharsets.UTF_8), Request.class);

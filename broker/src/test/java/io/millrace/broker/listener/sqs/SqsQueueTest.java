@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.sqs;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.entry;
 
@@ -127,7 +128,7 @@ class SqsQueueTest extends SqsTestBase {
                                 task -> new Thread(task).start())
                         .handle((url, thrown) -> thrown == null
                                 ? "1" + i % 2
-                                : thrown.getCause().getClass().getSimpleName()))
+                                : requireNonNull(thrown.getCause()).getClass().getSimpleName()))
                 .toList();
 
         var outcomes = calls.stream().collect(Collectors.groupingBy(CompletableFuture::join, Collectors.counting()));

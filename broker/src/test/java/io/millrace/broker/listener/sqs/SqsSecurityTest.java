@@ -61,11 +61,11 @@ class SqsSecurityTest {
                             .build());
         }
         security = SecurityServiceGrpc.newBlockingStub(channel);
-        var user = security.createUser(CreateUserRequest.newBuilder()
+        var _ = security.createUser(CreateUserRequest.newBuilder()
                 .setName("alice")
                 .setPassword(PASSWORD)
                 .build());
-        var acls = security.createAcls(CreateAclsRequest.newBuilder()
+        var _ = security.createAcls(CreateAclsRequest.newBuilder()
                 .addAcls(allow(AclBinding.Operation.WRITE, "open"))
                 .addAcls(allow(AclBinding.Operation.DESCRIBE, "visible"))
                 .build());

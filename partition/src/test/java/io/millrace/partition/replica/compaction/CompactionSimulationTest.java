@@ -52,7 +52,7 @@ public class CompactionSimulationTest {
             Mutant.of(
                     "a follower merges its own records into the leader's compacted log",
                     INCOMING,
-                    "var unused = store.install(pending);",
+                    "var _ = store.install(pending);",
                     """
                     try (CompactedLog own = store.open(); var merged = store.createPending()) {
                         if (store.install(pending) && own != null && own.summary().endOffset() < summary.endOffset()) {

@@ -42,6 +42,7 @@ final class Samples {
         return Combinators.combine(text(), bytes(20)).as(Header::new);
     }
 
+    @SuppressWarnings("NullAway") // Its callers pass the nulls to parameters that accept them.
     private static Arbitrary<Bytes> bytes(int sizeMax) {
         return Arbitraries.bytes()
                 .array(byte[].class)

@@ -86,7 +86,8 @@ class ConnectionSizeTest {
 
     /** The first collection only queues the cleanup of closed connections and TLS engines. */
     private long liveHeapBytes() {
-        return Math.min(BrokerMemory.liveHeapBytes(cluster.pid(1)), BrokerMemory.liveHeapBytes(cluster.pid(1)));
+        long first = BrokerMemory.liveHeapBytes(cluster.pid(1));
+        return Math.min(first, BrokerMemory.liveHeapBytes(cluster.pid(1)));
     }
 
     private void connect(List<TenantConnection> open, Supplier<TenantConnection> connector, String... calls) {

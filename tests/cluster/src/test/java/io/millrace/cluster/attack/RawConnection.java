@@ -1,6 +1,5 @@
 package io.millrace.cluster.attack;
 
-import io.millrace.cluster.ProcessCluster;
 import io.millrace.testing.Await;
 import java.io.BufferedInputStream;
 import java.io.Closeable;
@@ -13,7 +12,7 @@ import java.net.SocketException;
 import java.nio.ByteBuffer;
 import javax.net.ssl.SSLException;
 
-/** A blocking TCP connection to a loopback port. Reads time out after {@link ProcessCluster#TIMEOUT}. */
+/** A blocking TCP connection to a loopback port. Reads time out after {@code ProcessCluster.TIMEOUT}. */
 final class RawConnection implements Closeable {
     private final Socket socket;
     private final DataInputStream in;

@@ -48,7 +48,7 @@ class HonestWorkloadTest {
     static Stream<Workload> workloads() {
         return Stream.of(
                         new Workload(
-                                "connections", (server, on, size) -> on.grow(Dimension.Connections::new, 750 * size)),
+                                "connections", (server, on, size) -> on.grow(Dimension.Connections::new, 750L * size)),
                         new Workload(
                                 "producers",
                                 (server, on, size) -> on.grow(s -> new Dimension.Producers(s, 100), 50_000L * size)),

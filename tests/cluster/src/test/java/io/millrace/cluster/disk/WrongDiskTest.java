@@ -1,6 +1,7 @@
 package io.millrace.cluster.disk;
 
 import static io.millrace.cluster.disk.DamagedFilesTest.copy;
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -128,7 +129,7 @@ class WrongDiskTest {
         cluster.stop(3); // Its directory serves as the newest snapshot.
         cluster.killAll();
         for (int id : List.of(1, 2)) {
-            copy(snapshots.get(id), cluster.dataOf(id));
+            copy(requireNonNull(snapshots.get(id)), cluster.dataOf(id));
         }
 
         for (int id : BROKERS) {
@@ -147,7 +148,8 @@ class WrongDiskTest {
         assertThat(clusterId()).isEqualTo(clusterId);
         assertThat(administer("consume", "orders", "--group", "readers", "--until-end")
                         .lines())
-                .containsExactlyElementsOf(acknowledged.get("orders").subList(10, 30));
+                .containsExactlyElementsOf(
+                        requireNonNull(acknowledged.get("orders")).subList(10, 30));
         assertAllRecordsSurviveWithout(3);
     }
 

@@ -210,11 +210,9 @@ class GroupMemoryTest {
                 .as("for a broker of 3.0.0")
                 .isEqualTo(5_000);
         List<String> names = new ArrayList<>();
+        list.setListFrom(""); // Its presence asks for pages.
         do {
-            GroupReply.Listed page = machine.handle(
-                            list.setListFrom(list.getListFrom()).build(), 0)
-                    .reply()
-                    .getListed();
+            GroupReply.Listed page = machine.handle(list.build(), 0).reply().getListed();
             assertThat(page.getGroupsCount()).isEqualTo(GroupStateMachine.LIST_PAGE_SIZE);
             page.getGroupsList().forEach(group -> names.add(group.getSummary().getGroup()));
             list.setListFrom(page.getNext());

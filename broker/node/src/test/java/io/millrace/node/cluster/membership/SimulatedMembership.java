@@ -412,7 +412,7 @@ final class SimulatedMembership {
         Set<Integer> found = new TreeSet<>(Set.of(brokerId));
         List<Integer> open = new ArrayList<>(found);
         while (!open.isEmpty()) {
-            int known = open.remove(open.size() - 1);
+            int known = open.removeLast();
             for (int id : nodes.keySet()) {
                 if (isLinked(known, id) && found.add(id)) {
                     open.add(id);

@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.kafka.share;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -170,10 +171,8 @@ class ShareGroupProtocolTest {
                 .isEmpty();
 
         var group = new ConfigResource(ConfigResource.Type.GROUP, "short");
-        String limit = admin.describeConfigs(List.of(group))
-                .all()
-                .get()
-                .get(group)
+        String limit = requireNonNull(
+                        admin.describeConfigs(List.of(group)).all().get().get(group))
                 .get("share.delivery.count.limit")
                 .value();
         assertThat(limit).isEqualTo("2147483647");
