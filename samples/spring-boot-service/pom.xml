@@ -23,7 +23,6 @@
   </properties>
 
   <dependencies>
-    <!-- It brings another version of Netty than the embedded broker uses. -->
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter-webflux</artifactId>
@@ -33,9 +32,18 @@
       <artifactId>millrace-client</artifactId>
       <version>${millrace.version}</version>
     </dependency>
+    <!-- EventBus needs Jackson 2, while Spring Boot brings Jackson 3. Both can be present. -->
+    <dependency>
+      <groupId>com.fasterxml.jackson.datatype</groupId>
+      <artifactId>jackson-datatype-jsr310</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>com.fasterxml.jackson.datatype</groupId>
+      <artifactId>jackson-datatype-jdk8</artifactId>
+    </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-starter-test</artifactId>
+      <artifactId>spring-boot-starter-webflux-test</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -47,14 +47,16 @@ class MutatedRuntimeTest {
             Mutant.of(
                     "a leader serves reads without confirming its leadership",
                     MEMBER,
-                    "return step(new Input.ReadIndex(read.readId()));",
+                    "step(new Input.ReadIndex(read.readId()));",
                     """
-                    if (!core.isLeaderIn(core.term())) {
-                        return step(new Input.ReadIndex(read.readId()));
+                    {
+                        if (!core.isLeaderIn(core.term())) {
+                            yield step(new Input.ReadIndex(read.readId()));
+                        }
+                        var ready = new io.millrace.raft.message.ReadOutcome.Ready(core.commitIndex());
+                        parent.tell(new RaftEvent.ReadIndexResult(read.readId(), ready));
+                        yield none();
                     }
-                    var ready = new io.millrace.raft.message.ReadOutcome.Ready(core.commitIndex());
-                    parent.tell(new RaftEvent.ReadIndexResult(read.readId(), ready));
-                    return none();
                     """),
             Mutant.of(
                             "a deposed leader sends entries from a delayed read",
