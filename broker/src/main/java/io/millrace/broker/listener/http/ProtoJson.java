@@ -13,6 +13,7 @@ import com.google.protobuf.util.JsonFormat;
 import io.millrace.common.net.ClientText;
 import io.millrace.errors.ApiException;
 import io.millrace.errors.RequestError;
+import io.millrace.protocol.Base64Text;
 import io.millrace.protocol.protobuf.JsonForm;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -89,9 +90,7 @@ final class ProtoJson {
             return (Q) builder.build();
         } catch (InvalidProtocolBufferException e) {
             // Strip the exception class name that the underlying JSON parser prepends.
-            String problem = String.valueOf(e.getMessage())
-                    .replaceFirst(".*BaseEncoding\\$DecodingException: ", "invalid Base64: ")
-                    .replaceFirst("^([a-z]+\\.)+[A-Z]\\w*: ", "");
+            String problem = String.valueOf(e.getMessage()).replaceFirst("^([a-z]+\\.)+[A-Z]\\w*: ", "");
             throw new RequestError.InvalidRequest("body", problem).asException();
         }
     }
@@ -123,7 +122,18 @@ final class ProtoJson {
         } else if (text != null) {
             object.put(name, Base64.getEncoder().encodeToString(text.getBytes(StandardCharsets.UTF_8)));
         } else if (base64 != null) {
-            object.put(name, base64);
+            object.put(name, validated(name + JsonForm.BASE64, base64));
+        }
+    }
+
+    /** Protobuf's parser would pass malformed text to the JDK's flawed decoder. It accepts both alphabets of RFC 4648. */
+    private static String validated(String name, String base64) {
+        try {
+            byte[] bytes = Base64Text.decode(base64.replace('-', '+').replace('_', '/'));
+            return Base64.getEncoder().encodeToString(bytes);
+        } catch (IllegalArgumentException e) {
+            throw new RequestError.InvalidRequest("body", "invalid Base64 in " + name + ": " + e.getMessage())
+                    .asException();
         }
     }
 
