@@ -12,6 +12,7 @@ import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.channel.ChannelPipeline;
 import io.netty.channel.embedded.EmbeddedChannel;
 import io.netty.handler.ssl.SslHandler;
@@ -245,6 +246,14 @@ class ClientTlsTest implements ClientProtocol {
         assertThat(server.isOpen()).isTrue();
 
         updateKeys(client, TlsRecordDecoder.UNSENT_REPLIES_MAX);
+        if (provider.equals("jdk")) {
+            server.pipeline().addFirst(new ChannelOutboundHandlerAdapter() {
+                @Override
+                public void flush(ChannelHandlerContext context) {
+                    // The client does not read, so the socket takes nothing.
+                }
+            });
+        }
         deliver(client, server);
         if (provider.equals("jdk")) {
             assertClosed(server, CloseCause.TLS_ERROR);

@@ -126,7 +126,7 @@ final class Messages {
                 yield array;
             }
             case MemoryRecords records -> Batches.decode(records.buffer());
-            default -> JSON.valueToTree(value instanceof Uuid ? value.toString() : value);
+            case null, default -> JSON.valueToTree(value instanceof Uuid ? value.toString() : value);
         };
     }
 
