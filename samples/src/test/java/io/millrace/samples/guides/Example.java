@@ -47,6 +47,9 @@ record Example(String page, int line, String code) {
         List<Example> examples = new ArrayList<>();
         Matcher block = BLOCK.matcher(text);
         while (block.find()) {
+            if (block.group(2).contains("new KafkaContainer(")) {
+                continue; // It needs Testcontainers and Docker. TestcontainersCheck makes the same calls.
+            }
             int line = (int) text.substring(0, block.start(2)).lines().count();
             examples.add(new Example(
                     page, line, block.group(2).indent(-block.group(1).length())));
