@@ -18,7 +18,6 @@ build_unless() {
   shift 2
   if [ -z "$(other_builder)" ] && "$check" "$@"; then return 0; fi
   (
-    trap 'rm -rf "$BUILD_LOCK$$"' EXIT
     acquire_build_lock
     if ! "$check" "$@"; then "$build" "$@"; fi
   )
@@ -29,8 +28,8 @@ other_builder() {
   local lock pid
   for lock in "$BUILD_LOCK"[0-9]*; do
     pid="${lock##*.}"
-    if [ ! -d "$lock" ] || [ "$pid" = $$ ]; then continue; fi
-    if [ -d "/proc/$pid" ] || kill -0 "$pid" 2>/dev/null; then
+    if [ ! -d "$lock" ] || [ "$lock" = "${OWN_LOCK:-}" ]; then continue; fi
+    if [ "$pid" != $$ ] && is_running "$pid"; then
       echo "$pid"
       return
     fi
@@ -38,20 +37,28 @@ other_builder() {
   done
 }
 
+# A zombie does not count, because it stays for ever in a container without an init process.
+is_running() {
+  { [ -d "/proc/$1" ] || kill -0 "$1" 2>/dev/null; } && ! grep -qs '^State:.Z' "/proc/$1/status"
+}
+
 # macOS has no 'flock', and some file systems have no links. A process therefore creates its own directory, and then
 # looks for others. If two do so at once, at least one sees the other, withdraws, and retries after a random delay.
 # With a single shared name, two processes could both remove a killed owner's lock, and one would remove the new lock.
 acquire_build_lock() {
   local owner announced=""
+  # The owner is the calling subshell, which continues the build if only the script is killed. Bash 3 has no BASHPID.
+  OWN_LOCK="$BUILD_LOCK$(exec sh -c 'echo $PPID')"
+  trap 'rm -rf "$OWN_LOCK"' EXIT
   if ! mkdir -p "${BUILD_LOCK%/*}" || [ ! -w "${BUILD_LOCK%/*}" ]; then
     echo "millrace: the sources must be built, but ${BUILD_LOCK%/*} is not writable" >&2
     exit 1
   fi
   while :; do
-    mkdir -p "$BUILD_LOCK$$" || exit 1
+    mkdir -p "$OWN_LOCK" || exit 1
     owner="$(other_builder)"
     [ -n "$owner" ] || return 0
-    rmdir "$BUILD_LOCK$$"
+    rmdir "$OWN_LOCK"
     [ -n "$announced" ] || echo "millrace: waiting for the build in process $owner, which holds $BUILD_LOCK$owner" >&2
     announced=yes
     sleep "0.$((RANDOM % 800 + 200))"

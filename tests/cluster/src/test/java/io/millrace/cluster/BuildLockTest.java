@@ -7,6 +7,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests of the lock in {@code bin/lib/build.sh}, which lets only one script build a checkout at a time. */
@@ -49,6 +51,32 @@ class BuildLockTest {
         assertThat(home.resolve("left")).content().contains("build.lock");
         assertThat(home.resolve("built")).hasContent("built");
         assertThat(home.resolve("target")).isEmptyDirectory();
+    }
+
+    @Test
+    void buildThatOutlivesItsScriptKeepsTheLock() throws Exception {
+        Path home = shell("""
+                orphaned_build() { kill -9 $$; until [ -s second.err ] || is_built; do sleep 0.05; done; build; }
+                run orphaned_build || true
+                run build 2>second.err
+                """);
+
+        assertThat(home.resolve("second.err")).content().contains("waiting for the build");
+        assertThat(home.resolve("built")).hasContent("built");
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void lockOfAZombieIsTakenOver() throws Exception {
+        Path home = shell("""
+                mkdir target
+                sh -c 'sleep 1 & mkdir target/build.lock.$!; exec sleep 30' &
+                until [ -d target/build.lock.* ]; do sleep 0.05; done
+                run build
+                kill $! # This fails if the script has waited until the zombie's parent exited.
+                """);
+
+        assertThat(home.resolve("built")).hasContent("built");
     }
 
     @Test
