@@ -5,7 +5,6 @@ set -euo pipefail
 
 # The settings that have the same meaning and unit as in Kafka, without the prefixes KAFKA_ and MILLRACE_.
 declare -A SETTINGS=(
-  [AUTO_CREATE_TOPICS_ENABLE]=AUTO_CREATE_TOPICS
   [BROKER_RACK]=RACK
   [CONNECTIONS_MAX_IDLE_MS]=CLIENT_IDLE_TIMEOUT
   [GROUP_INITIAL_REBALANCE_DELAY_MS]=GROUPS_INITIAL_REBALANCE_DELAY
@@ -50,6 +49,7 @@ translate_settings() {
       PROCESS_ROLES | CONTROLLER_LISTENER_NAMES | INTER_BROKER_LISTENER_NAME | LOG_FLUSH_INTERVAL_MESSAGES) ;;
       OFFSETS_TOPIC_NUM_PARTITIONS | OFFSETS_TOPIC_REPLICATION_FACTOR) ;;
       TRANSACTION_STATE_LOG_MIN_ISR | TRANSACTION_STATE_LOG_REPLICATION_FACTOR) ;;
+      AUTO_CREATE_TOPICS_ENABLE) set_if_unset AUTO_CREATE_TOPICS "${!variable,,}" ;; # Kafka also accepts 'False'.
       *)
         if [ -n "${SETTINGS[$name]:-}" ]; then
           set_if_unset "${SETTINGS[$name]}" "${!variable}"
@@ -64,13 +64,13 @@ translate_settings() {
 # The first advertised listener is the one that the test connects to. The others become named listeners.
 translate_listeners() {
   local listeners listener name host protocol address section hosts=""
-  IFS=, read -ra listeners <<<"$KAFKA_ADVERTISED_LISTENERS"
+  IFS=, read -ra listeners <<<"${KAFKA_ADVERTISED_LISTENERS// /}"
   for listener in "${listeners[@]}"; do
     [[ $listener =~ ^([A-Za-z0-9_-]+)://(.+):([0-9]+)$ ]] ||
       refuse "'$listener' in KAFKA_ADVERTISED_LISTENERS is not NAME://HOST:PORT. Pass HOST:PORT to withListener."
     name=${BASH_REMATCH[1]} host=${BASH_REMATCH[2]}
     protocol=$(lookup "${KAFKA_LISTENER_SECURITY_PROTOCOL_MAP:-}" "$name:") || protocol=$name
-    [ "$protocol" = PLAINTEXT ] ||
+    [ "${protocol^^}" = PLAINTEXT ] ||
       refuse "the listener $name uses $protocol, but only PLAINTEXT is supported in" \
         "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP. To test with security, use the testkit."
     address=$(lookup "${KAFKA_LISTENERS:-}" "$name://") ||
