@@ -23,6 +23,7 @@ if not exist "%BROKER_DIR%\millrace-broker.jar" goto not_built
 set "JAVA="
 for %%j in (java.exe) do set "JAVA=%%~$PATH:j"
 if defined JAVA_HOME set "JAVA=%JAVA_HOME:"=%\bin\java.exe"
+if not defined JAVA goto no_java
 if not exist "%JAVA%" goto no_java
 
 set "BROKER_PATH=%BROKER_DIR%\millrace-broker.jar;%BROKER_LIB%\*"
