@@ -1,6 +1,8 @@
 package io.millrace.cli.quickstart;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,6 +12,8 @@ import io.millrace.cli.quickstart.state.QuickstartDirectory;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.nio.channels.FileChannel;
+import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -60,6 +64,18 @@ class ProcessesTest {
 
         assertThat(start(3)).hasSize(3).containsAllEntriesOf(first);
         assertThat(directory.runningIds()).containsExactly(1, 2, 3);
+    }
+
+    /** Another process would wait for the lock. In the same JVM, the attempt fails instead. */
+    @Test
+    void noBrokerStartsWhileAnotherCommandStartsBrokers() throws Exception {
+        try (FileChannel other = FileChannel.open(directory.startLock(), CREATE, WRITE)) {
+            var _ = other.lock();
+
+            assertThatThrownBy(() -> start(1)).isInstanceOf(OverlappingFileLockException.class);
+            assertThat(directory.runningIds()).isEmpty();
+        }
+        assertThat(start(1)).hasSize(1);
     }
 
     @Test

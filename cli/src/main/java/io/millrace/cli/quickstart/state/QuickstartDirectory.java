@@ -46,6 +46,11 @@ public record QuickstartDirectory(Path root) {
         return broker(id).resolve("console.log");
     }
 
+    /** Returns the file that a command locks while it starts brokers. */
+    public Path startLock() {
+        return root.resolve("start.lock");
+    }
+
     public PidFile demoPidFile() {
         return new PidFile(root.resolve("demo.pid"));
     }
