@@ -426,13 +426,6 @@ public final class AdminApi {
         if (TopicName.isInternal(request.getName())) {
             throw new RequestError.InvalidRequest("name", "internal topics cannot be altered").asException();
         }
-        if (!PlatformFiles.allowsName(request.getName())) {
-            throw new TopicError.InvalidTopicName(
-                            request.getName(),
-                            "on Windows, a topic name must not end with '.', and its part before the first '.' must not"
-                                    + " be a device name such as 'con' or 'aux'")
-                    .asException();
-        }
         checkMessageBytes(request.getName(), request.getSettingsMap());
         Duration timeout = timeout(context);
         return awaitLeaders(
