@@ -21,5 +21,5 @@ modules:
         - ENUM_VALUE_PREFIX
         # Stored records use zero for a real state.
         - ENUM_ZERO_VALUE_SUFFIX
-        # Feature levels version these formats (docs/design/controller.md#feature-levels).
+        # Feature levels version these formats (docs/dev/controller.md#feature-levels).
         - PACKAGE_VERSION_SUFFIX

@@ -8,7 +8,7 @@ updates:
       maven:
         update-types: [minor, patch]
     ignore:
-      # Later releases of Akka are not under the Apache License (docs/design/codebase.md#akka-versions).
+      # Later releases of Akka are not under the Apache License (docs/dev/codebase.md#akka-versions).
       - dependency-name: com.typesafe.akka:*
       - dependency-name: com.lightbend.akka*
       # Akka's artifacts are for Scala 2.13 and Jackson 2.
@@ -31,8 +31,8 @@ updates:
       # jqwik, ArchUnit and Jazzer must share one JUnit platform.
       - dependency-name: org.junit*
         update-types: [version-update:semver-major]
-      # The broker and the mirror use Kafka's internals (docs/design/requests.md#the-kafka-protocol and
-      # docs/design/recovery.md#imports-that-keep-offsets).
+      # The broker and the mirror use Kafka's internals (docs/dev/requests.md#the-kafka-protocol and
+      # docs/dev/recovery.md#imports-that-keep-offsets).
       - dependency-name: org.apache.kafka:*
       # CVE-2026-22028 affects these releases.
       - dependency-name: org.webjars.npm:preact

@@ -12,7 +12,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The proposals that the controller has in flight together (docs/design/controller.md#many-topics). They create, alter
+ * The proposals that the controller has in flight together (docs/dev/controller.md#many-topics). They create, alter
  * or delete different topics, so the metadata is valid whichever of them commit, and in any order. Every other change
  * has a round of its own.
  *

@@ -1,5 +1,5 @@
 /**
- * Schemas and the records that use them (docs/design/coordinators.md#the-schema-registry). Start with {@code Schemas}.
+ * Schemas and the records that use them (docs/dev/coordinators.md#the-schema-registry). Start with {@code Schemas}.
  * Nothing here does I/O.
  */
 @NullMarked

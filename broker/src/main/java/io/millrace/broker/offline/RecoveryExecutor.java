@@ -26,7 +26,7 @@ import java.util.Set;
  * The application of a plan to one locked data directory. Every step can be repeated after a crash.
  *
  * <p>The journal is unchanged. A sole replica whose log has a later term than its journal takes its configuration from
- * the log, and a replica without a log rejoins without a vote (docs/design/raft.md#membership-changes).
+ * the log, and a replica without a log rejoins without a vote (docs/dev/raft.md#membership-changes).
  */
 final class RecoveryExecutor {
     private RecoveryExecutor() {}

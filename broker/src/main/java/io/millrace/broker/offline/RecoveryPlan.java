@@ -11,7 +11,7 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * The cluster that replaces one whose metadata has lost its majority (docs/design/recovery.md#disaster-recovery). It is a
+ * The cluster that replaces one whose metadata has lost its majority (docs/dev/recovery.md#disaster-recovery). It is a
  * pure function of the survivors' reports.
  *
  * @param code identifies the plan

@@ -6,7 +6,7 @@ import java.util.List;
 
 /**
  * The recovery of the metadata after an operator has accepted a restore from volume snapshots
- * (docs/design/recovery.md#accepting-a-restore). It is that of {@code millrace recover} with this broker as the only
+ * (docs/dev/recovery.md#accepting-a-restore). It is that of {@code millrace recover} with this broker as the only
  * survivor, but keeps the cluster id. The old voters need no fencing, because too many of them wait for a reset to
  * form a majority.
  */

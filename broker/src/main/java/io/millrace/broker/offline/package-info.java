@@ -1,5 +1,5 @@
 /**
- * The offline tools {@code millrace log} and {@code millrace recover} (docs/design/recovery.md#disaster-recovery).
+ * The offline tools {@code millrace log} and {@code millrace recover} (docs/dev/recovery.md#disaster-recovery).
  *
  * <p>A recovery has three steps. {@code SurvivorReport} describes each surviving directory, {@code RecoveryPlanner}
  * derives a plan from all reports, and {@code RecoveryExecutor} applies the plan to one directory.

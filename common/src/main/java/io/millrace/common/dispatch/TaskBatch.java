@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The work that one event causes, such as a request, a read from a peer or an fsync. It changes threads as a unit, so
- * that a thread is woken once for the event instead of once for each partition (docs/design/requests.md#threads).
+ * that a thread is woken once for the event instead of once for each partition (docs/dev/requests.md#threads).
  * Confined to one thread.
  *
  * <p>A batch holds tasks of a non-blocking {@link HandOffExecutor}, and the wake-ups of other threads. Other threads cannot

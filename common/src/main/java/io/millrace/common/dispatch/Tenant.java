@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The key by which a {@link FairExecutor} schedules work, usually the name of a principal
- * (docs/design/requests.md#fair-scheduling).
+ * (docs/dev/requests.md#fair-scheduling).
  *
  * <p>Each thread has a current tenant, like gRPC's {@code Context}. A task inherits the tenant of the code that submits
  * it. The tenant affects only scheduling. Never derive an identity from it.

@@ -2,7 +2,7 @@ package io.millrace.common.memory;
 
 /**
  * A {@link MemoryPool.Kind} of the in-flight pool, with the overdraft that keeps large requests from starving
- * (docs/design/requests.md#request-memory).
+ * (docs/dev/requests.md#request-memory).
  *
  * <p>The pool's rule can leave an owner less than one request needs. A kind may therefore hold a fifth of the pool
  * for each owner even above its share, and the request that reaches the share may exceed it. The overdraft ends when the owner is a

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The rules that decide which large frames a {@link ReceiveMemoryPool} receives at the same time
- * (docs/design/requests.md#the-network-layer).
+ * (docs/dev/requests.md#the-network-layer).
  *
  * <p>An admitted frame has a <em>reservation</em> of its declared length in the in-flight pool, so it can finish. The
  * other frames wait. Groups of senders are served round robin, and each group's frames in order. A group gets its {@link

@@ -6,7 +6,7 @@ import io.millrace.protocol.TopicName;
 import java.util.Set;
 
 /**
- * The rules for the number of coordinators of a kind (docs/design/coordinators.md#the-coordinator-runtime). That number
+ * The rules for the number of coordinators of a kind (docs/dev/coordinators.md#the-coordinator-runtime). That number
  * is the partition count of their internal topic. The setting {@code cluster.coordinators} matters only when the topic
  * is created.
  */

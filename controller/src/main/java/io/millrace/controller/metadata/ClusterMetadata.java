@@ -152,7 +152,7 @@ public record ClusterMetadata(
 
     /**
      * Returns a number that starts at 0 and increases with every disaster recovery
-     * (docs/design/recovery.md#disaster-recovery).
+     * (docs/dev/recovery.md#disaster-recovery).
      */
     public long recoveryCount() {
         return appliedIndex / INDEXES_PER_RECOVERY;

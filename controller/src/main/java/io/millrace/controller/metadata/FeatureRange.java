@@ -4,7 +4,7 @@ import java.util.Optional;
 
 /**
  * The feature levels that a broker supports, with inclusive bounds. A level stands for a set of on-disk and
- * inter-broker formats (docs/design/controller.md#feature-levels; compare KIP-584).
+ * inter-broker formats (docs/dev/controller.md#feature-levels; compare KIP-584).
  */
 public record FeatureRange(int min, int max) {
     /** The level before the first metadata entry. Replay depends on it, so it must never change. */

@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * What the metadata group has decided about the Akka cluster (docs/design/membership.md#akka-membership). A boot id
+ * What the metadata group has decided about the Akka cluster (docs/dev/membership.md#akka-membership). A boot id
  * names one run of a broker.
  *
  * @param generation the number of times that the Akka cluster has been started; only the latest hosts the controller

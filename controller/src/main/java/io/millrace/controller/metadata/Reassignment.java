@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The latest reassignment of a partition (docs/design/controller.md#replica-reassignment).
+ * The latest reassignment of a partition (docs/dev/controller.md#replica-reassignment).
  *
  * @param bootstrapReplicas the brokers that the partition's group was bootstrapped on, which a member that starts
  *     empty needs to know

@@ -10,7 +10,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * The application of the two commands that recover partitions (docs/design/recovery.md#recovering-a-partition). Both can
+ * The application of the two commands that recover partitions (docs/dev/recovery.md#recovering-a-partition). Both can
  * be repeated. Their result counts the partitions to which they apply.
  */
 final class RecoveryRules {

@@ -19,7 +19,7 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * The rules that choose the voters of the metadata group (docs/design/membership.md#metadata-voters). Pure.
+ * The rules that choose the voters of the metadata group (docs/dev/membership.md#metadata-voters). Pure.
  *
  * <ul>
  *   <li>The quorum grows to the configured size as brokers join, but only to an odd number: two voters tolerate no more

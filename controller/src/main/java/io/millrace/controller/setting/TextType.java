@@ -16,7 +16,7 @@ import java.util.stream.Stream;
 /**
  * A type whose values are plain text without units, as in Kafka. State machines parse stored values again when they
  * replay their logs, so a change to what a type accepts needs a feature level
- * (docs/design/controller.md#feature-levels).
+ * (docs/dev/controller.md#feature-levels).
  *
  * @param parser returns empty for a value that is not as {@code expected}
  */

@@ -21,7 +21,7 @@ import java.util.concurrent.atomic.AtomicLong;
  *
  * <p>Each broker has its own entity type, restricted to its own role. Its shard therefore stays with its data, and its
  * shard coordinator is local, so no other broker takes part in starting a replica
- * (docs/design/membership.md#pinned-shards).
+ * (docs/dev/membership.md#pinned-shards).
  *
  * <p>Each run of a replica is an entity with its own id. If an id were reused, the shard could pass the request for the
  * next run to the previous entity, because it learns of that entity's stop later than the caller does.

@@ -17,7 +17,7 @@ import java.util.stream.Collectors;
 
 /**
  * The producer state of all replicas of a broker, leaders and followers, as one kind of a {@link MemoryPool}
- * (docs/design/partitions.md#the-memory-of-producer-state). It counts for the owners of the topics.
+ * (docs/dev/partitions.md#the-memory-of-producer-state). It counts for the owners of the topics.
  *
  * <p>New state must fit into the owner's share for this kind. When that is full, {@link #shares} make the owner's
  * largest partitions evict their old state. What exists may also use the rest of the owner's share of the pool, so that

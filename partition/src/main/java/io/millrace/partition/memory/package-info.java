@@ -1,5 +1,5 @@
 /**
- * The limit on the producer state of all replicas of a broker (docs/design/partitions.md#the-memory-of-producer-state).
+ * The limit on the producer state of all replicas of a broker (docs/dev/partitions.md#the-memory-of-producer-state).
  *
  * <p>Each replica reports its size to the broker's {@code ProducerMemory}, which counts it in the pool of
  * replicated state. When an owner's share is full, it computes a share for each partition.

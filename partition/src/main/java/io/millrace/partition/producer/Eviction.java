@@ -2,7 +2,7 @@ package io.millrace.partition.producer;
 
 /**
  * A log entry that makes all replicas forget their oldest producer state before it expires, because a broker is short
- * of memory (docs/design/partitions.md#idempotent-producers). It never affects an internal producer or an open
+ * of memory (docs/dev/partitions.md#idempotent-producers). It never affects an internal producer or an open
  * transaction.
  *
  * <p>The on-disk format is big endian:

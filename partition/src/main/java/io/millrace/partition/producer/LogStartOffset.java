@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The replicated log start offset of a partition: the highest offset that a committed entry has set
- * (docs/design/partitions.md#retention). It also tracks the committed {@link ManifestPointer}, which contains such an
+ * (docs/dev/partitions.md#retention). It also tracks the committed {@link ManifestPointer}, which contains such an
  * offset.
  */
 final class LogStartOffset {

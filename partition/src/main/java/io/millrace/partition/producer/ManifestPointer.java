@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The replicated state of a remote log: the key of its manifest, and the figures that a replica needs without reading
- * it (docs/design/partitions.md#tiered-storage). It is encoded as the version byte 1, eight big-endian longs, and the
+ * it (docs/dev/partitions.md#tiered-storage). It is encoded as the version byte 1, eight big-endian longs, and the
  * key in UTF-8.
  *
  * @param startOffset the log start offset, which the commit of this pointer sets

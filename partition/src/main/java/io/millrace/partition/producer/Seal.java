@@ -8,7 +8,7 @@ import java.util.stream.Stream;
 
 /**
  * What a standby's copier and the switches between clusters have decided about a partition
- * (docs/design/recovery.md#standby-clusters and docs/design/recovery.md#checkpoints). Each entry has the whole value.
+ * (docs/dev/recovery.md#standby-clusters and docs/dev/recovery.md#checkpoints). Each entry has the whole value.
  * It uses version 2 only if version 1 cannot express it:
  *
  * <pre>

@@ -1,7 +1,7 @@
 package io.millrace.partition.producer;
 
 /**
- * How a leader treats a batch that its producer state cannot place (docs/design/partitions.md#idempotent-producers).
+ * How a leader treats a batch that its producer state cannot place (docs/dev/partitions.md#idempotent-producers).
  */
 public enum SequencePolicy {
     /** An unknown producer must start at sequence 0, so every lower sequence than the expected one was written. */

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /**
- * The part of a replica that maintains the remote log (docs/design/partitions.md#tiered-storage). The leader runs the
+ * The part of a replica that maintains the remote log (docs/dev/partitions.md#tiered-storage). The leader runs the
  * rounds that its {@link UploadScheduler} selects. Every replica deletes the local segments that a committed manifest
  * covers.
  */

@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The part of a replica that advances the log start offset, for retention and for DeleteRecords
- * (docs/design/partitions.md#retention).
+ * (docs/dev/partitions.md#retention).
  *
  * <p>The leader replicates each new offset as an entry. When the entry is committed, the records before that offset are
  * no longer readable. Each replica then deletes the segments that hold only such records. The leader's retention never

@@ -11,7 +11,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Tests the rules for the producer ids that are reserved for brokers
- * (docs/design/coordinators.md#the-internal-producer).
+ * (docs/dev/coordinators.md#the-internal-producer).
  */
 class InternalProducerStateTest {
     private static final long INTERNAL = Idempotence.INTERNAL_PRODUCER_ID_MIN;

@@ -44,7 +44,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Tests that a real replica can be built from its leader's compacted log (docs/design/partitions.md#log-compaction).
+ * Tests that a real replica can be built from its leader's compacted log (docs/dev/partitions.md#log-compaction).
  */
 @Tag("slow")
 class CompactedReplicationTest {

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests reassigning replicas to other brokers (docs/design/controller.md#replica-reassignment). */
+/** Tests reassigning replicas to other brokers (docs/dev/controller.md#replica-reassignment). */
 @Tag("slow")
 class PartitionReassignmentTest {
     private static ActorTestKit kit;

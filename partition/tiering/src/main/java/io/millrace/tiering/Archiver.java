@@ -412,7 +412,7 @@ public final class Archiver {
     /**
      * Returns the manifest that a committed pointer refers to.
      *
-     * <p>After a recovery (docs/design/recovery.md#tiered-partitions), the pointer can name a manifest of an earlier
+     * <p>After a recovery (docs/dev/recovery.md#tiered-partitions), the pointer can name a manifest of an earlier
      * cluster or generation. The old leader may have replaced and deleted that manifest before it was lost. This
      * method then uses the latest manifest in that directory, which describes the same records, and cuts it off at the
      * pointer's end offset.

@@ -1,5 +1,5 @@
 /**
- * Tiered storage (docs/design/partitions.md#tiered-storage). {@code docs/reference/remote-format.md} specifies the
+ * Tiered storage (docs/dev/partitions.md#tiered-storage). {@code docs/reference/remote-format.md} specifies the
  * objects.
  *
  * <p>{@code Archiver} writes and deletes objects, and {@code RemoteReader} reads them. Both make blocking calls to an

@@ -4,7 +4,7 @@ package io.millrace.protocol;
  * Defines when the records of a topic are flushed to disk, and therefore how durable an acknowledged record is.
  *
  * <p>The policy applies to records only. Raft's own state is always flushed before it takes effect: terms and votes,
- * configurations, each leader's first entry, log truncations and snapshots. See docs/design/storage.md#flush-policies.
+ * configurations, each leader's first entry, log truncations and snapshots. See docs/dev/storage.md#flush-policies.
  *
  * @param intervalMillis the maximum time that records stay unflushed; 0 unless the policy is {@code INTERVAL}
  */

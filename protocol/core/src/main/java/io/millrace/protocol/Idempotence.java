@@ -2,7 +2,7 @@ package io.millrace.protocol;
 
 /**
  * Constants that brokers and idempotent producers must agree on (KIP-98,
- * docs/design/partitions.md#idempotent-producers).
+ * docs/dev/partitions.md#idempotent-producers).
  */
 public final class Idempotence {
     /**
@@ -13,7 +13,7 @@ public final class Idempotence {
 
     /**
      * The lowest producer id that is reserved for the brokers' internal producer
-     * (docs/design/coordinators.md#the-internal-producer).
+     * (docs/dev/coordinators.md#the-internal-producer).
      */
     public static final long INTERNAL_PRODUCER_ID_MIN = 1L << 62;
 

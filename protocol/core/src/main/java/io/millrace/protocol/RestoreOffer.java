@@ -8,7 +8,7 @@ import java.nio.file.StandardCopyOption;
 
 /**
  * The file through which an operator accepts a restore from volume snapshots
- * (docs/design/recovery.md#accepting-a-restore). A running broker creates it in its data directory, and the CLI renames
+ * (docs/dev/recovery.md#accepting-a-restore). A running broker creates it in its data directory, and the CLI renames
  * it. Without metadata, the broker can authenticate no user, so access to the directory is the authorization.
  */
 public final class RestoreOffer {

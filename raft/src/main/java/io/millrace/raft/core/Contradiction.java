@@ -16,7 +16,7 @@ public enum Contradiction {
     VERIFIED_ENTRY("it conflicts with an entry that the same leader has sent before"),
     /**
      * The only one that correct members can cause: a majority may lose committed entries
-     * (docs/design/storage.md#flush-policies).
+     * (docs/dev/storage.md#flush-policies).
      */
     COMMITTED_ENTRY("it conflicts with a committed entry");
 

@@ -450,7 +450,7 @@ public final class RaftCore {
     /**
      * Returns false while this member recovers from the loss of its disk. It may then have voted in this term or a
      * later one, or acknowledged entries that it no longer has. That stops mattering once a configuration that removes
-     * its vote is committed (docs/design/raft.md#membership-changes).
+     * its vote is committed (docs/dev/raft.md#membership-changes).
      */
     public boolean isRecovered() {
         return state.isRecovered();

@@ -191,7 +191,7 @@ final class RaftLog {
 
     /**
      * Resets the verified index when the leader changes. It does not stay at the commit index, because a majority may
-     * have lost committed entries (docs/design/storage.md#flush-policies). This member must then not acknowledge the
+     * have lost committed entries (docs/dev/storage.md#flush-policies). This member must then not acknowledge the
      * entries that the new leader has in their place.
      */
     void resetVerified() {

@@ -102,7 +102,7 @@ final class Reconfiguration {
      * voter 1                  the leader appends the previous membership again, and commits both entries alone
      * </pre>
      *
-     * <p>This is the only exception to one change at a time (docs/design/raft.md#reverting-a-change). It adds no third
+     * <p>This is the only exception to one change at a time (docs/dev/raft.md#reverting-a-change). It adds no third
      * membership, so all majorities that are in use still overlap.
      *
      * @return whether the change was reverted

@@ -13,7 +13,7 @@ import java.util.Optional;
 import java.util.Random;
 
 /**
- * The protocol that rebuilds a member whose disk is damaged or lost (docs/design/raft.md#membership-changes).
+ * The protocol that rebuilds a member whose disk is damaged or lost (docs/dev/raft.md#membership-changes).
  *
  * <ol>
  *   <li>A follower with a damaged log asks the leader to be rebuilt. A damaged leader transfers leadership first.

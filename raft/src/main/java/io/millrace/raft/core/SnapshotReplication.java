@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A snapshot travels in chunks. The follower assembles them in memory and installs the complete snapshot. The
  * chunks of a compacted log come first and go to disk, and the snapshot is installed only after that file is verified
- * and durable (docs/design/partitions.md#log-compaction).
+ * and durable (docs/dev/partitions.md#log-compaction).
  */
 final class SnapshotReplication {
     /** The number of election timeouts after which a silent follower no longer delays a prefix truncation. */

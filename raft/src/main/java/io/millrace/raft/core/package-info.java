@@ -12,7 +12,7 @@
  *   <li>{@code Reconfiguration}: membership changes (§4)
  *   <li>{@code SnapshotReplication}: prefix truncation and snapshot transfer (§5)
  *   <li>{@code ReadIndexProtocol}: linearizable reads (§6.4)
- *   <li>{@code ReplicaRebuild}: recovery from a damaged or lost disk (docs/design/raft.md#membership-changes)
+ *   <li>{@code ReplicaRebuild}: recovery from a damaged or lost disk (docs/dev/raft.md#membership-changes)
  *   <li>{@code QuiescenceControl}: stopping the heartbeats of an idle group
  * </ul>
  */

@@ -18,7 +18,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The checks that the files in a directory are the expected log (docs/design/storage.md#wrong-disks). They block, and
+ * The checks that the files in a directory are the expected log (docs/dev/storage.md#wrong-disks). They block, and
  * change no file. The log must not be open.
  */
 public final class ClosedLog {

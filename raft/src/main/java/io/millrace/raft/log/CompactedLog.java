@@ -15,7 +15,7 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An open, immutable file with the record batches that survived compaction (docs/design/partitions.md#log-compaction).
+ * An open, immutable file with the record batches that survived compaction (docs/dev/partitions.md#log-compaction).
  * It stays readable until it is closed, even if {@link CompactedLogStore} replaces or deletes the file. Thread-safe.
  *
  * <p>The format is big endian. Each CRC32C covers its position in the file and the rest of its element.

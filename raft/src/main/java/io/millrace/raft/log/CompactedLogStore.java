@@ -14,7 +14,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The owner of the {@link CompactedLog} in a log's directory (docs/design/partitions.md#log-compaction). Thread-safe:
+ * The owner of the {@link CompactedLog} in a log's directory (docs/dev/partitions.md#log-compaction). Thread-safe:
  * one lock orders installations, deletions and changes to the start of the Raft log. All methods except
  * {@link #summary()} block.
  *

@@ -11,7 +11,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The receiver of a leader's compacted log on a follower (docs/design/partitions.md#log-compaction). It appends chunks
+ * The receiver of a leader's compacted log on a follower (docs/dev/partitions.md#log-compaction). It appends chunks
  * to a temporary file, and installs that file once it is complete, verified and durable. Not thread-safe. All methods
  * block.
  */

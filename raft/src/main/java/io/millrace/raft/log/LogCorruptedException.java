@@ -6,7 +6,7 @@ import java.io.IOException;
 /**
  * Thrown when data that was durable is corrupt, so this replica has lost entries that it acknowledged. If this prevents
  * opening, the log is unusable. A log that is already open keeps serving its other entries until the group can rebuild
- * the replica (docs/design/storage.md#disk-failures).
+ * the replica (docs/dev/storage.md#disk-failures).
  */
 public final class LogCorruptedException extends IOException {
     private static final long serialVersionUID = 1;

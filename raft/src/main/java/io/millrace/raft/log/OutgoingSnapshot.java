@@ -11,7 +11,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The source of the snapshot chunks that a leader sends (docs/design/partitions.md#log-compaction). If the log has a
+ * The source of the snapshot chunks that a leader sends (docs/dev/partitions.md#log-compaction). If the log has a
  * compacted log, that file is verified and then kept open, so a transfer continues while the cleaner replaces the file.
  * All followers share it. Thread-safe. Only {@link #isOpen} does not block.
  */

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 
 /**
  * Plans the steps from a group's current members to its target members, one change at a time
- * (docs/design/controller.md#replica-reassignment). For example, from 1, 2, 3 to 4, 5, 6 with leader 1:
+ * (docs/dev/controller.md#replica-reassignment). For example, from 1, 2, 3 to 4, 5, 6 with leader 1:
  *
  * <pre>
  * 1, 2, 3       4 is added as a learner, and promoted when it has caught up

@@ -15,7 +15,7 @@ import java.util.Set;
 
 /**
  * What a member knows about the latest recovery of its group from a lost majority
- * (docs/design/recovery.md#recovering-a-partition). A recovery starts a new generation of the group from the log of one
+ * (docs/dev/recovery.md#recovering-a-partition). A recovery starts a new generation of the group from the log of one
  * member. That member is the <i>source</i>. The others keep their logs only if these are a prefix of its log.
  *
  * @param generation the number of recoveries, which is part of the group's address

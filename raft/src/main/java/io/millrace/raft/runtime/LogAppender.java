@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The part of a {@link RaftMember} that starts its appends. One that fits into the redo log needs no disk operation of
  * its own, so it happens on the member's thread. All others go to the {@link LogWriter}
- * (docs/design/storage.md#the-redo-log).
+ * (docs/dev/storage.md#the-redo-log).
  */
 final class LogAppender {
     /** The notice that {@link #takeDurable} has a result. One notice covers all appends that share an fsync. */

@@ -62,7 +62,7 @@ final class MessageFilter {
      * Returns whether the core may process a valid message in its current state.
      *
      * <p>A real leader whose log conflicts with a committed entry keeps sending it, and this member commits nothing
-     * more. Such a message is eventually passed on, so that the member stops as docs/design/storage.md#flush-policies
+     * more. Such a message is eventually passed on, so that the member stops as docs/dev/storage.md#flush-policies
      * requires.
      */
     boolean isConsistent(Message message) {

@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The leader's side of snapshot transfers. It reads chunks without blocking the caller, and decides how long the
- * compacted log and the entries after it are kept for followers (docs/design/partitions.md#log-compaction).
+ * compacted log and the entries after it are kept for followers (docs/dev/partitions.md#log-compaction).
  */
 public final class SnapshotSender {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotSender.class);

@@ -2,7 +2,7 @@ package io.millrace.raft.snapshot;
 
 /**
  * The identity of the compacted log that accompanies a snapshot in a transfer
- * (docs/design/partitions.md#log-compaction). Each replica has a different file, so only chunks with equal ids may be
+ * (docs/dev/partitions.md#log-compaction). Each replica has a different file, so only chunks with equal ids may be
  * combined.
  *
  * @param tag a random number that the leader chooses when it opens the file for sending

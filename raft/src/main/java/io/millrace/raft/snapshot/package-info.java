@@ -1,5 +1,5 @@
 /**
- * Snapshots, which replace the truncated prefix of a log (§5 of the Raft dissertation, docs/design/raft.md#snapshots).
+ * Snapshots, which replace the truncated prefix of a log (§5 of the Raft dissertation, docs/dev/raft.md#snapshots).
  * Pure.
  *
  * <p>A {@code StateMachine} produces the content of a {@code Snapshot}, and {@code SnapshotCodec} encodes it for the

@@ -8,7 +8,7 @@ import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The connections on which this broker sends to one other broker (docs/design/membership.md#peer-connections).
+ * The connections on which this broker sends to one other broker (docs/dev/membership.md#peer-connections).
  * Thread-safe.
  *
  * <p>The main connection carries liveness, the metadata group and actor messages. Data groups use it too, unless the

@@ -16,7 +16,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rules that decide which brokers are alive and how to reach them (docs/design/membership.md#failure-detection).
+ * The rules that decide which brokers are alive and how to reach them (docs/dev/membership.md#failure-detection).
  * Pure, and not thread-safe.
  *
  * <p>A link is the pair of connections between two brokers. It is heard only while both of them carry bytes, so a fault

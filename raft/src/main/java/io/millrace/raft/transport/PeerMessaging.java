@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Actor messages between brokers, carried by the peer connections. They therefore take the same routes as Raft, and do
- * not depend on Akka's membership (docs/design/membership.md#failure-detection). Thread-safe.
+ * not depend on Akka's membership (docs/dev/membership.md#failure-detection). Thread-safe.
  *
  * <p>This class replaces Akka's {@link ActorRefResolver}, so a reference in a received message becomes a
  * {@link PeerRef}. Delivery is at most once and in order. A frame carries the epoch of its route, and a frame from an

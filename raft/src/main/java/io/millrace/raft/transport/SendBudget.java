@@ -4,7 +4,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The memory limit for all {@link SendQueue}s of a broker (docs/design/membership.md#peer-connections). Thread-safe.
+ * The memory limit for all {@link SendQueue}s of a broker (docs/dev/membership.md#peer-connections). Thread-safe.
  *
  * <p>Each {@link Priority} may fill the budget to a higher level than the one before, so stalled peers leave space for
  * healthy ones, and records leave space for the metadata group. The last eighth is divided equally among the subqueues.

@@ -5,7 +5,7 @@ import java.util.TreeSet;
 
 /**
  * The limit on the unacknowledged bytes that all leaders of this broker have in flight to one other broker
- * (docs/design/membership.md#peer-connections). That broker announces the limit, so that it does not have to drop
+ * (docs/dev/membership.md#peer-connections). That broker announces the limit, so that it does not have to drop
  * entries that wait for its disk. The limit can be exceeded by one message. Thread-safe.
  *
  * <p>A message waits while the window is full. Messages then leave in the order in which they would finish if all

@@ -7,8 +7,8 @@
  * </pre>
  *
  * <p>Each direction has its own connections, which form an {@code OutboundLink}. {@code PeerLiveness} decides from the
- * heartbeats which brokers are alive, and routes around broken links (docs/design/membership.md#failure-detection).
- * {@code PeerMessaging} carries actor messages. docs/design/membership.md#peer-connections lists all limits.
+ * heartbeats which brokers are alive, and routes around broken links (docs/dev/membership.md#failure-detection).
+ * {@code PeerMessaging} carries actor messages. docs/dev/membership.md#peer-connections lists all limits.
  *
  * <p>In a secure cluster, {@code PeerTlsHandler} adds mutual TLS, and both ends check the broker id in the other's
  * certificate.

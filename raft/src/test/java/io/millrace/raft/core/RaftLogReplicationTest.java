@@ -64,7 +64,7 @@ class RaftLogReplicationTest {
 
     /**
      * This can happen if the flush policy acknowledges entries before the fsync
-     * (docs/design/storage.md#flush-policies).
+     * (docs/dev/storage.md#flush-policies).
      */
     @Nested
     @DisplayName("a member that has lost acknowledged entries")

@@ -19,7 +19,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
-/** Tests of how a leader reassigns its group to the target members (docs/design/controller.md#replica-reassignment). */
+/** Tests of how a leader reassigns its group to the target members (docs/dev/controller.md#replica-reassignment). */
 class RaftReassignmentTest {
     private static Input.TargetVoters target(int... ids) {
         TreeSet<NodeId> target = new TreeSet<>();

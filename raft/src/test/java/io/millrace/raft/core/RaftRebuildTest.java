@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Tests of how a member discards a corrupt log and is rebuilt, once its group can spare it
- * (docs/design/storage.md#disk-failures).
+ * (docs/dev/storage.md#disk-failures).
  */
 class RaftRebuildTest {
     private static final Membership THIRD_REBUILDING = voters(1, 2, 3).with(node(3), MemberType.REJOINING, 1);

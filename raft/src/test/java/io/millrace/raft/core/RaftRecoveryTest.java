@@ -27,7 +27,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** Tests of a member that has lost its disk (docs/design/raft.md#membership-changes). */
+/** Tests of a member that has lost its disk (docs/dev/raft.md#membership-changes). */
 class RaftRecoveryTest {
     private static final long NEW_INCARNATION = 77;
     private static final Membership SELF_REJOINING = voters(1, 2, 3).with(SELF, MemberType.REJOINING, NEW_INCARNATION);

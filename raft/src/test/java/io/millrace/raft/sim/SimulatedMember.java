@@ -288,7 +288,7 @@ final class SimulatedMember {
     void crash(boolean powerLoss) {
         boolean losesRecords = world.acknowledgesUnflushed();
         if (losesRecords && !world.membershipChanges.mayLoseDataOf(this)) {
-            return; // docs/design/storage.md#flush-policies gives no guarantee in this case
+            return; // docs/dev/storage.md#flush-policies gives no guarantee in this case
         }
         LogPosition end = endOfLog();
         if (replica != null) {

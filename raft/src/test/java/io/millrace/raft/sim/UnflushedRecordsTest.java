@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Simulates power failures in groups that acknowledge records before the fsync (docs/design/storage.md#flush-policies).
+ * Simulates power failures in groups that acknowledge records before the fsync (docs/dev/storage.md#flush-policies).
  * At any time, at most a minority of the voters is down or missing acknowledged records, and a member restarts only
  * after the others have elected a leader. Under these conditions, all properties must hold as they do with flushed
  * records.

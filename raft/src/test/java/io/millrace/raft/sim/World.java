@@ -139,7 +139,7 @@ final class World {
         }
     }
 
-    /** Returns whether records are acknowledged before their fsync (docs/design/storage.md#flush-policies). */
+    /** Returns whether records are acknowledged before their fsync (docs/dev/storage.md#flush-policies). */
     boolean acknowledgesUnflushed() {
         return !scenario.log().flush().equals(FlushPolicy.COMMIT);
     }

@@ -34,7 +34,7 @@ class DocumentationTest {
     /** The target of an inline link, an image or a link reference definition. */
     private static final Pattern LINK = Pattern.compile("(?m)(?:\\]\\(|^\\[[^\\]^\\n]+\\]: +)([^)\\s]+)");
 
-    private static final Pattern DESIGN_REFERENCE = Pattern.compile("docs/design/[a-z]+[.]md(#[a-z-]+)?");
+    private static final Pattern DESIGN_REFERENCE = Pattern.compile("docs/dev/[a-z-]+[.]md(#[a-z-]+)?");
     private static final Pattern ABSOLUTE_URL = Pattern.compile("[a-z]+:.*");
 
     @Test
@@ -67,7 +67,7 @@ class DocumentationTest {
     @Test
     void userDocumentsAndSampleFilesNameNoInternalSetting() throws IOException {
         List<Path> files = filesIn(ROOT, ".md");
-        Stream.of("docs/design", "docs/architecture.md", "raft/src/test", "CONTRIBUTING.md", "CHANGELOG.md")
+        Stream.of("docs/dev", "raft/src/test", "CONTRIBUTING.md", "CHANGELOG.md")
                 .forEach(exempt -> files.removeIf(file -> file.startsWith(ROOT.resolve(exempt))));
         files.addAll(filesIn(ROOT.resolve("protocol"), ".proto"));
         files.addAll(filesIn(ROOT.resolve("deploy"), ".conf"));

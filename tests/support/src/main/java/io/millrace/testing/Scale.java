@@ -5,7 +5,7 @@ import java.util.OptionalInt;
 import java.util.stream.IntStream;
 
 /**
- * The size of a test run, which selects the seeds and the mutants of all simulations (docs/simulation.md).
+ * The size of a test run, which selects the seeds and the mutants of all simulations (docs/dev/simulation.md).
  *
  * @param percent the share of the full run, from {@code -Dsim.scale}: 1 in the fast tier, and 10 in CI's gate
  * @param firstSeed where the consecutive seeds start, from {@code -Dsim.from}

@@ -1,6 +1,6 @@
 /**
  * The route coordinator, which copies records between topics exactly once
- * (docs/design/coordinators.md#the-internal-producer). It is the smallest coordinator, and so the model for a new one.
+ * (docs/dev/coordinators.md#the-internal-producer). It is the smallest coordinator, and so the model for a new one.
  * Read its parts in this order:
  *
  * <ol>

@@ -14,7 +14,7 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * The heap that the state of all coordinators may take on one broker (docs/design/coordinators.md#memory). Thread-safe.
+ * The heap that the state of all coordinators may take on one broker (docs/dev/coordinators.md#memory). Thread-safe.
  *
  * <p>Only a leader has the state in memory, but any follower may have to load it after a failover. The pool therefore
  * also reserves what the leaders on other brokers have reported, for each coordinator with a replica on this broker.

@@ -5,7 +5,7 @@ import io.millrace.common.memory.MemoryPool;
 import java.util.List;
 
 /**
- * The in-flight memory that requests take in all coordinators of a broker (docs/design/coordinators.md#queues).
+ * The in-flight memory that requests take in all coordinators of a broker (docs/dev/coordinators.md#queues).
  * Thread-safe.
  *
  * <p>Commands and deferred requests are separate kinds of the pool. Neither deferred requests nor the other requests of

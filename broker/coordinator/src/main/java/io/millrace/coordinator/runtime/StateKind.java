@@ -7,7 +7,7 @@ import java.util.Locale;
 
 /**
  * A kind of coordinator state in the pool of replicated state. What existing clients need is of another kind than what
- * piles up, so that it still has memory when the other is refused (docs/design/coordinators.md#memory).
+ * piles up, so that it still has memory when the other is refused (docs/dev/coordinators.md#memory).
  */
 public enum StateKind {
     /** Consumer groups, with their committed offsets. */

@@ -11,7 +11,7 @@
  * </pre>
  *
  * <p>The type parameters are the same everywhere: {@code C} is a command, {@code R} a coordinator record and {@code P}
- * a reply. See {@code docs/design/coordinators.md#the-coordinator-runtime}.
+ * a reply. See {@code docs/dev/coordinators.md#the-coordinator-runtime}.
  */
 @NullMarked
 package io.millrace.coordinator.runtime;

@@ -1,4 +1,4 @@
-/** The coordinator of the schema registry, and its clients (docs/design/coordinators.md#the-schema-registry). */
+/** The coordinator of the schema registry, and its clients (docs/dev/coordinators.md#the-schema-registry). */
 @NullMarked
 package io.millrace.coordinator.schema;
 

@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The periodic check that applies {@code retention.share.groups} to the partitions that this broker leads
- * (docs/design/queues.md#deleting-finished-messages). {@link ShareRetentionPlanner} decides. Thread-safe.
+ * (docs/dev/queues.md#deleting-finished-messages). {@link ShareRetentionPlanner} decides. Thread-safe.
  *
  * <p>It reads the offsets that the leaders have published, so it wakes a passive partition only to delete records. An
  * empty partition causes no request. A failed request deletes nothing, and the next check repeats it.

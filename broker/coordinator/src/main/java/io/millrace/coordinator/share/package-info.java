@@ -1,7 +1,7 @@
 /**
  * The share coordinator, which tracks the messages of work queues. This package connects a pure state machine to the
  * coordinator runtime, and performs its effects: scanning partitions and writing dead letters. See
- * {@code docs/design/queues.md#share-groups}.
+ * {@code docs/dev/queues.md#share-groups}.
  *
  * <h2>The packages</h2>
  *

@@ -34,7 +34,7 @@ import java.util.function.Supplier;
 
 /**
  * The producer with which coordinators append to other topics exactly once
- * (docs/design/coordinators.md#the-internal-producer). Thread-safe.
+ * (docs/dev/coordinators.md#the-internal-producer). Thread-safe.
  *
  * <p>Each call is one attempt. After a transient problem the stage fails, and the caller repeats the call with the same
  * {@link WriteId}. A partition recognizes the repetition for {@code producer-expiry}.

@@ -1,6 +1,6 @@
 /**
  * The reads and exactly-once writes that coordinators perform on other topics
- * (docs/design/coordinators.md#the-internal-producer).
+ * (docs/dev/coordinators.md#the-internal-producer).
  *
  * <p>A coordinator's log and the target partition commit separately, so a write has three steps:
  *

@@ -2,7 +2,7 @@ package io.millrace.node.capacity;
 
 /**
  * A service that cannot be used without naming the owner whose fair share is charged
- * (docs/design/requests.md#fair-scheduling).
+ * (docs/dev/requests.md#fair-scheduling).
  */
 @FunctionalInterface
 public interface PerOwner<T> {

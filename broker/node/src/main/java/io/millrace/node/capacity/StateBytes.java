@@ -1,6 +1,6 @@
 package io.millrace.node.capacity;
 
-/** The estimate of a string's heap size, for state machines (docs/design/coordinators.md#memory). */
+/** The estimate of a string's heap size, for state machines (docs/dev/coordinators.md#memory). */
 public final class StateBytes {
     private static final int STRING_OVERHEAD_BYTES = 40;
     private static final char LATIN_1_MAX = 0xff;

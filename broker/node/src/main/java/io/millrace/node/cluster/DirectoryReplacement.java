@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 
 /**
  * The rules for a data directory that is empty or outdated, while the cluster has registered another one for its broker
- * (docs/design/membership.md#replacing-a-data-directory). Pure.
+ * (docs/dev/membership.md#replacing-a-data-directory). Pure.
  *
  * <p>When such a directory joins, the broker's replicas lose their votes, and the registered directory becomes
  * outdated. That cannot be undone. The broker therefore joins only if a serving peer confirms that the other replicas

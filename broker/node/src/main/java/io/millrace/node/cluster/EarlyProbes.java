@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The probes that a broker exchanges before its HTTP server runs, so that {@code cluster.bootstrap-delay} can pass
- * during startup (docs/design/membership.md#cluster-identity). Thread-safe.
+ * during startup (docs/dev/membership.md#cluster-identity). Thread-safe.
  *
  * <p>A new broker without seeds waits only for the probe of a former peer. It listens on its HTTP port without
  * responding, and that time counts if no probe arrives. A member sends probes from the same point of its startup, so it

@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 
 /**
  * The rules that choose the next step of a broker that looks for its cluster, based on what its peers report
- * (docs/design/membership.md#cluster-identity). The class is pure.
+ * (docs/dev/membership.md#cluster-identity). The class is pure.
  *
  * <pre>
  *  data directory   peers                                     step

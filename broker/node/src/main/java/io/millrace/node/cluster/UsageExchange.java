@@ -17,7 +17,7 @@ import java.util.function.Supplier;
 
 /**
  * The exchange of what each owner uses of a resource that is spread over the brokers, such as disk space
- * (docs/design/requests.md#usage-of-other-brokers). Thread-safe.
+ * (docs/dev/requests.md#usage-of-other-brokers). Thread-safe.
  *
  * <p>A key names one part of a resource, such as the disk of broker 2. The broker that has the part reports it, and the
  * latest report wins. Reports do not expire, because the part still exists while its broker is down. The number of keys

@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** The state of one local replica. docs/design/lifecycle.md has a diagram. */
+/** The state of one local replica. docs/dev/lifecycle.md has a diagram. */
 sealed interface LifecycleState {
     /** The legal transitions. A replica whose actor dies goes to {@link Failed} from any state that has an actor. */
     Map<Class<?>, Set<Class<?>>> TRANSITIONS = Map.ofEntries(

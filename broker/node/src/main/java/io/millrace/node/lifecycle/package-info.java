@@ -1,6 +1,6 @@
 /**
  * The lifecycle of a broker's partition replicas: opening, waking, stopping, repairing and deleting them
- * (docs/design/lifecycle.md).
+ * (docs/dev/lifecycle.md).
  *
  * <p>{@code LifecycleCore} decides. It is pure: it takes a {@code LifecycleEvent} and returns {@code LifecycleEffect}s.
  * It has one {@code ReplicaLifecycle} for each replica, whose states and transitions are listed in

@@ -21,7 +21,7 @@ import java.util.Set;
 
 /**
  * The actor that reports to the controller which reassignments the local leaders have completed. It repeats each report
- * until the metadata reflects it (docs/design/controller.md#replica-reassignment).
+ * until the metadata reflects it (docs/dev/controller.md#replica-reassignment).
  */
 public final class ReassignmentReporter extends AbstractBehavior<ReassignmentReporter.Command> {
     /** The delay that batches reassignments which complete at about the same time. */

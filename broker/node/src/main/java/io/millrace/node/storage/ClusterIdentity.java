@@ -15,7 +15,7 @@ import java.util.TreeSet;
  * @param initialVoters the first configuration of the metadata Raft group
  * @param bootstrapDirectoryIds the data directories of the initial voters that took part in the bootstrap. Only these may
  *     vote with an empty log; any other directory might replace one that has voted before (compare KIP-853)
- * @param replacedClusterIds the clusters from which this one was recovered (docs/design/recovery.md#disaster-recovery)
+ * @param replacedClusterIds the clusters from which this one was recovered (docs/dev/recovery.md#disaster-recovery)
  */
 public record ClusterIdentity(
         String clusterId,

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A simulation of brokers that have far more replicas than slots. The {@link LifecycleCore}, the Raft members, the logs
- * and the replica table are production code. {@link #run} lists the phases, and docs/simulation.md the properties.
+ * and the replica table are production code. {@link #run} lists the phases, and docs/dev/simulation.md the properties.
  */
 public final class LifecycleSimulation {
     private static final long CHAOS_MILLIS = 30_000;

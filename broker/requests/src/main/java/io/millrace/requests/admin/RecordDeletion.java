@@ -22,7 +22,7 @@ import java.util.concurrent.CompletionStage;
 
 /**
  * The DeleteRecords operation, which asks a partition's leader to advance the log start offset
- * (docs/design/partitions.md#retention).
+ * (docs/dev/partitions.md#retention).
  */
 public final class RecordDeletion {
     private final AccessControl access;

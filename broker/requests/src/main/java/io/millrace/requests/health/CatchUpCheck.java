@@ -16,7 +16,7 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * The replicas that a broker had at its start, and that have not caught up since (docs/design/membership.md#readiness).
+ * The replicas that a broker had at its start, and that have not caught up since (docs/dev/membership.md#readiness).
  * Each replica has to catch up only once, so the check ends even if the leaders are busy. Pure, and not thread-safe.
  *
  * <p>A replica has caught up when its leader lists it as in sync, and it is allowed to vote. The second condition is

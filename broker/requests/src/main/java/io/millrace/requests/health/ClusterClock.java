@@ -77,7 +77,7 @@ public final class ClusterClock {
      * Returns the time for retention. This is the agreed time if another broker has confirmed it, or if the cluster has
      * only one broker. While no other broker responds, as just after a start, it is 0. Time-based retention then
      * deletes nothing, but size-based retention continues. A forward jump takes effect after it has lasted for 30
-     * seconds (docs/design/partitions.md#cluster-time).
+     * seconds (docs/dev/partitions.md#cluster-time).
      *
      * @param brokers the number of brokers in the cluster
      */

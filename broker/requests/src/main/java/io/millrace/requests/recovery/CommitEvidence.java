@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 
 /**
  * What one broker's surviving logs say about each producer's last commit
- * (docs/design/recovery.md#transactions-in-a-recovery). Missing evidence can only cause an abort.
+ * (docs/dev/recovery.md#transactions-in-a-recovery). Missing evidence can only cause an abort.
  *
  * @param decisions from the transaction coordinators' logs, by producer id
  * @param markers from all other logs, by producer id

@@ -1,5 +1,5 @@
 /**
- * The operations of the schema registry (docs/design/coordinators.md#the-schema-registry). Start with {@code
+ * The operations of the schema registry (docs/dev/coordinators.md#the-schema-registry). Start with {@code
  * SchemaApi}.
  */
 @NullMarked

@@ -45,7 +45,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * One call of {@code TakeCheckpoint} (docs/design/recovery.md#checkpoints). Whatever records work as done is read
+ * One call of {@code TakeCheckpoint} (docs/dev/recovery.md#checkpoints). Whatever records work as done is read
  * before the output of that work:
  *
  * <pre>

@@ -1,5 +1,5 @@
 /**
- * The broker's side of standby clusters (docs/design/recovery.md#standby-clusters). The copier and the switches are in
+ * The broker's side of standby clusters (docs/dev/recovery.md#standby-clusters). The copier and the switches are in
  * the CLI.
  */
 @NullMarked

@@ -8,7 +8,7 @@ import io.millrace.shaded.kafka.common.message.ProduceRequestData;
  * <p>Kafka's Java producer sends all its batches, however small, whenever the socket accepts a request. Each takes a
  * whole {@code batch.size} of its memory until the response, so small batches in flight keep the next ones from growing.
  * Kafka avoids this because it reads one request at a time, through a small socket buffer
- * (docs/design/storage.md#the-redo-log).
+ * (docs/dev/storage.md#the-redo-log).
  */
 final class BatchWindow {
     static final int BATCHES_MAX = 200;

@@ -1,5 +1,5 @@
 /**
- * The listener for the Kafka protocol (docs/design/requests.md#the-kafka-protocol). Start with {@code KafkaProtocol}.
+ * The listener for the Kafka protocol (docs/dev/requests.md#the-kafka-protocol). Start with {@code KafkaProtocol}.
  *
  * <pre>
  *  KafkaConnection ──▶ FrameQueue ──▶ KafkaDispatcher ──▶ KafkaHandler ──▶ ResponseSequencer ──▶ FrameWriter
@@ -9,7 +9,7 @@
  * <p>The subpackages hold the handlers. They use the types in {@code request}, and never see the connection.
  *
  * <p>Kafka's behavior is the specification, because clients depend on details that no KIP states
- * (docs/design/requests.md#kafka-as-the-specification). A client decides from the error code whether to retry, to look
+ * (docs/dev/requests.md#kafka-as-the-specification). A client decides from the error code whether to retry, to look
  * for another broker or to give up, and it accepts different codes in each response. Handlers therefore often override
  * the mapping in {@code KafkaErrors}.
  *

@@ -64,7 +64,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One run of {@code backup create}. It takes a checkpoint, and stores its state and its records
- * (docs/design/recovery.md#checkpoints).
+ * (docs/dev/recovery.md#checkpoints).
  *
  * <p>Whatever a user does with one topic affects only that topic in the restore point. Only an outage of the cluster or
  * of the backup's store fails the run.

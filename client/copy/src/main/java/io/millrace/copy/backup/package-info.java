@@ -1,5 +1,5 @@
 /**
- * Backups and restores (docs/design/recovery.md#backups). Start with {@code BackupRun} and {@code RestoreRun}.
+ * Backups and restores (docs/dev/recovery.md#backups). Start with {@code BackupRun} and {@code RestoreRun}.
  */
 @NullMarked
 package io.millrace.copy.backup;

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A deserializer that also returns the codec of the batch that Kafka's consumer is reading. The consumer has no API for
- * that, so this class reads private fields of the bundled version (docs/design/recovery.md#imports-that-keep-offsets).
+ * that, so this class reads private fields of the bundled version (docs/dev/recovery.md#imports-that-keep-offsets).
  * Not thread-safe.
  */
 final class CodecDeserializer implements Deserializer<CodecDeserializer.Decoded>, ClusterResourceListener {

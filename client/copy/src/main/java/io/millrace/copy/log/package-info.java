@@ -1,6 +1,6 @@
 /**
  * The continuous copy of topics and their records, which keep their offsets
- * (docs/design/recovery.md#imports-that-keep-offsets). Start with {@code RecordCopier}.
+ * (docs/dev/recovery.md#imports-that-keep-offsets). Start with {@code RecordCopier}.
  */
 @NullMarked
 package io.millrace.copy.log;

@@ -43,7 +43,7 @@ import java.util.stream.Collectors;
 import org.apache.kafka.common.Uuid;
 
 /**
- * A migration into a cluster that also has other topics (docs/design/recovery.md#the-mirror). It can be killed at any
+ * A migration into a cluster that also has other topics (docs/dev/recovery.md#the-mirror). It can be killed at any
  * time. Not thread-safe.
  */
 public final class Mirror implements AutoCloseable {

@@ -21,7 +21,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * The decision which exported records a replay writes (docs/design/recovery.md#replay). Pass it all exported records,
+ * The decision which exported records a replay writes (docs/dev/recovery.md#replay). Pass it all exported records,
  * then the records of the new primary, and then ask for each exported record again. It keeps about 150 bytes for each.
  * Pure.
  */

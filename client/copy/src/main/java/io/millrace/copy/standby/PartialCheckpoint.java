@@ -22,7 +22,7 @@ import java.util.stream.Stream;
 
 /**
  * The combination of a new checkpoint with the stored one, while some partitions are stuck
- * (docs/design/recovery.md#stuck-partitions). Everything that depends on a stuck partition is <em>held</em>, and keeps
+ * (docs/dev/recovery.md#stuck-partitions). Everything that depends on a stuck partition is <em>held</em>, and keeps
  * its stored state. The rest gets the new state. Pure.
  *
  * <ul>

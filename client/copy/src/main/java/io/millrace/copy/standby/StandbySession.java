@@ -39,7 +39,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The work of one copier (docs/design/recovery.md#the-copier). Records are copied continuously. About every second,
+ * The work of one copier (docs/dev/recovery.md#the-copier). Records are copied continuously. About every second,
  * the session takes a checkpoint of the primary, which is complete once the copies have all its records:
  *
  * <pre>

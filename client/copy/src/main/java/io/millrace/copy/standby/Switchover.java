@@ -37,7 +37,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * The steps that change the roles of two clusters (docs/design/recovery.md#standby-clusters). It has no state, clock or
+ * The steps that change the roles of two clusters (docs/dev/recovery.md#standby-clusters). It has no state, clock or
  * I/O of its own, so a simulation can run it. A method may be killed or paused at any call, repeated, and run beside
  * any other. The methods named {@code check} change nothing, and throw a {@link CopyException} if the switch is not
  * possible.

@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * The sockets and I/O threads of one client, with HTTP/2 settings for large messages. gRPC's defaults suit small ones,
- * and its builder has no option for the frame size (docs/design/requests.md#reads-from-files). Thread-safe.
+ * and its builder has no option for the frame size (docs/dev/requests.md#reads-from-files). Thread-safe.
  */
 public final class ClientSockets implements AutoCloseable {
     private static final int THREADS_MAX = 4;

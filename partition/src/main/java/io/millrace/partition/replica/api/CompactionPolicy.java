@@ -1,7 +1,7 @@
 package io.millrace.partition.replica.api;
 
 /**
- * The compaction settings of a topic (docs/design/partitions.md#log-compaction). Each duration may be
+ * The compaction settings of a topic (docs/dev/partitions.md#log-compaction). Each duration may be
  * {@link Long#MAX_VALUE}, so adding it to a timestamp can overflow.
  *
  * @param deleteRetentionMillis how long a tombstone is kept

@@ -5,7 +5,7 @@ import java.util.List;
 
 /**
  * The time at which a replica found timestamps far in the future, which replaces them for retention and compaction.
- * Otherwise one such record would keep all later ones for ever (docs/design/partitions.md#cluster-time). Immutable.
+ * Otherwise one such record would keep all later ones for ever (docs/dev/partitions.md#cluster-time). Immutable.
  *
  * @param endOffset the end of the last segment or remote object for which this holds
  * @param foundMillis the cluster's time when the records before that offset existed

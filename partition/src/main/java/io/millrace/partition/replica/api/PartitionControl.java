@@ -22,7 +22,7 @@ public sealed interface PartitionControl extends ReplicaMessage {
 
     /**
      * Sets the brokers that must hold the partition. The leader changes the membership to match
-     * (docs/design/controller.md#replica-reassignment).
+     * (docs/dev/controller.md#replica-reassignment).
      *
      * @param index identifies the reassignment; a later reassignment has a greater index
      * @param replyTo is notified when the reassignment is complete

@@ -5,7 +5,7 @@ import java.util.Optional;
 
 /**
  * What the cluster's metadata records about the recoveries of one partition from a lost majority
- * (docs/design/recovery.md#recovering-a-partition). The components are stored in the metadata log, so they must not be
+ * (docs/dev/recovery.md#recovering-a-partition). The components are stored in the metadata log, so they must not be
  * renamed.
  *
  * @param generation the number of completed recoveries. Replicas of different generations exchange no Raft messages.

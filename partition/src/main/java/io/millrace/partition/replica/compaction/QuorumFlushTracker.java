@@ -5,7 +5,7 @@ import io.millrace.raft.model.EntryType;
 
 /**
  * A lower bound on the entries that a majority has fsynced under a relaxed flush policy
- * (docs/design/storage.md#flush-policies). Replicas fsync some entry types before they acknowledge them, so a committed
+ * (docs/dev/storage.md#flush-policies). Replicas fsync some entry types before they acknowledge them, so a committed
  * entry of such a type proves this for all earlier ones. Not thread-safe.
  */
 public final class QuorumFlushTracker {

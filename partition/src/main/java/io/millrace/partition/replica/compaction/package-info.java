@@ -1,5 +1,5 @@
 /**
- * Log compaction (docs/design/partitions.md#log-compaction). {@code CleaningPlan} decides what to clean, and
+ * Log compaction (docs/dev/partitions.md#log-compaction). {@code CleaningPlan} decides what to clean, and
  * {@code LogCleaner} runs one round. Neither has a clock or a thread, so the simulator can drive them.
  * {@code ReplicaCompaction} connects them to a replica, and the broker's {@code CompactionScheduler} runs one round at
  * a time.

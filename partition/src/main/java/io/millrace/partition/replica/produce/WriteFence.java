@@ -14,7 +14,7 @@ import java.util.function.Supplier;
 
 /**
  * A leader's check of writes against the cluster's role, and its seals in flight
- * (docs/design/recovery.md#standby-clusters).
+ * (docs/dev/recovery.md#standby-clusters).
  *
  * <p>The role alone is not enough, because the next leader may have older metadata. That leader has the committed seal,
  * and refuses records until its metadata has caught up with it. Confined to the replica's actor.

@@ -1,5 +1,5 @@
 /**
- * The replica's side of tiered storage (docs/design/partitions.md#tiered-storage). {@code UploadScheduler} decides when
+ * The replica's side of tiered storage (docs/dev/partitions.md#tiered-storage). {@code UploadScheduler} decides when
  * a leader changes its remote log, and {@code TieringPolicy} decides which local segments a replica deletes. Both are
  * pure. The module {@code tiering} implements {@code RemoteLog}.
  */

@@ -6,7 +6,7 @@ import java.nio.ByteBuffer;
 
 /**
  * The payload of an {@link EntryType#TRUNCATE_PREFIX} entry, which advances the log start offset
- * (docs/design/partitions.md#retention).
+ * (docs/dev/partitions.md#retention).
  *
  * <pre>
  * version   int8    2

@@ -52,7 +52,7 @@ public final class ProducerSnapshotStore {
 
     /**
      * Returns the latest valid snapshot within the log. Snapshots ahead of the log are deleted: if records can be lost
-     * (docs/design/storage.md#flush-policies), other entries may replace the ones they describe.
+     * (docs/dev/storage.md#flush-policies), other entries may replace the ones they describe.
      *
      * @param atStart the state at the start of the log, returned if there is no usable snapshot
      */

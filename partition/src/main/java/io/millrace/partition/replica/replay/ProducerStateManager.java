@@ -212,7 +212,7 @@ public final class ProducerStateManager {
 
     public void onTruncated(long fromIndex) {
         if (fromIndex <= state().committedIndex()) {
-            // These entries were committed, but a majority has since lost them (docs/design/storage.md#flush-policies).
+            // These entries were committed, but a majority has since lost them (docs/dev/storage.md#flush-policies).
             // Rebuild the state without them.
             reload(fromIndex - 1, log().startSnapshot());
         } else {

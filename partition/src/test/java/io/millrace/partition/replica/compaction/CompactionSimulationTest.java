@@ -26,7 +26,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 
 /**
- * Simulates a compacted partition (docs/design/partitions.md#log-compaction), and checks that the simulation detects
+ * Simulates a compacted partition (docs/dev/partitions.md#log-compaction), and checks that the simulation detects
  * planted bugs.
  */
 public class CompactionSimulationTest {

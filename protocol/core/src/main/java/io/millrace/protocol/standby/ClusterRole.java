@@ -5,7 +5,7 @@ import java.util.stream.Stream;
 
 /**
  * The role of a cluster in a pair of a primary and its standby, with the legal transitions
- * (docs/design/recovery.md#standby-clusters).
+ * (docs/dev/recovery.md#standby-clusters).
  *
  * <pre>
  *          start              promote, failover

@@ -1,5 +1,5 @@
 /**
- * The types that brokers and tools share for standby clusters (docs/design/recovery.md#standby-clusters). They perform
+ * The types that brokers and tools share for standby clusters (docs/dev/recovery.md#standby-clusters). They perform
  * no I/O.
  */
 @NullMarked

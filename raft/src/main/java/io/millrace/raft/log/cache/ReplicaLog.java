@@ -67,7 +67,7 @@ public interface ReplicaLog {
     CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(long timestampMillis, long toIndex, Executor executor);
 
     /**
-     * Returns the summary of the compacted log (docs/design/partitions.md#log-compaction), or empty if there is none.
+     * Returns the summary of the compacted log (docs/dev/partitions.md#log-compaction), or empty if there is none.
      */
     default Optional<CompactedLogSummary> compacted() {
         return Optional.empty();

@@ -1,5 +1,5 @@
 /**
- * The redo log, in which the small appends of a broker's logs share one fsync (docs/design/storage.md#the-redo-log).
+ * The redo log, in which the small appends of a broker's logs share one fsync (docs/dev/storage.md#the-redo-log).
  *
  * <p>A log keeps its frames for a later, larger write to its segment, and {@link RedoLog} makes a copy durable. A
  * checkpoint later fsyncs the segments and deletes the copies. After a crash, {@link RedoReplay} writes the remaining

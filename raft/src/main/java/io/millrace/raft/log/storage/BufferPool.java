@@ -9,7 +9,7 @@ import java.util.ArrayDeque;
  * number of buffers in use, which is one or two per thread that works on a log.
  *
  * <p>Buffers are sliced from slabs aligned to huge pages, which {@code bin/millrace} enables in the C library. A direct
- * write then reaches the disk in one piece instead of one piece per 4 KiB (docs/design/storage.md#log-format).
+ * write then reaches the disk in one piece instead of one piece per 4 KiB (docs/dev/storage.md#log-format).
  */
 public final class BufferPool {
     private static final int HUGE_PAGE_BYTES = 2 * 1024 * 1024;

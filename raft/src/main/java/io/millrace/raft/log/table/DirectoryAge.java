@@ -16,7 +16,7 @@ import java.util.random.RandomGenerator;
 
 /**
  * The check by which a broker learns from its peers that its data directory has been replaced by an older copy
- * (docs/design/storage.md#the-age-of-a-directory). Brokers announce their {@link DirectoryPosition} to each other, and
+ * (docs/dev/storage.md#the-age-of-a-directory). Brokers announce their {@link DirectoryPosition} to each other, and
  * store what they hear. A directory is <i>outdated</i> if a peer has stored a position that is not in its history.
  *
  * <p>An outdated directory stays unchanged, and exchanges nothing with its peers, until its broker decides to

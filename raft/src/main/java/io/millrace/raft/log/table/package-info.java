@@ -1,6 +1,6 @@
 /**
  * The replica table, which records how much of each replica's state is durable
- * (docs/design/storage.md#the-replica-table).
+ * (docs/dev/storage.md#the-replica-table).
  *
  * <p>A file cannot prove its own length: a log that has lost its end looks like a shorter log. {@link ReplicaTable}
  * keeps that evidence in a second place. See also "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018).

@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A seeded run of one group that repeatedly loses its majority and is recovered
- * (docs/design/recovery.md#recovering-a-partition). The metadata and the choice of the source are models. Brokers learn
+ * (docs/dev/recovery.md#recovering-a-partition). The metadata and the choice of the source are models. Brokers learn
  * of each step late, and crash during it. A broker that was declared lost may keep running in the old generation.
  *
  * <p>Each generation must commit exactly the source's log, the takeover's record, and then one history. At the end of a

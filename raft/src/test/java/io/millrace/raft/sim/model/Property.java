@@ -47,7 +47,7 @@ public enum Property {
     DISTINCT_REPLICA_BROKERS,
     /** A broker never deletes a replica that is a voter in its group. */
     VOTERS_ARE_NOT_DELETED,
-    /** A broker starts, stops and deletes its replicas by the rules in docs/simulation.md#replica-lifecycle. */
+    /** A broker starts, stops and deletes its replicas by the rules in docs/dev/simulation.md#replica-lifecycle. */
     REPLICA_LIFECYCLE,
 
     /** The persisted term never decreases. */

@@ -32,7 +32,7 @@ import picocli.CommandLine.Spec;
         },
         footer = {
             "",
-            "docs/simulation.md explains what is simulated and checked.",
+            "docs/dev/simulation.md explains what is simulated and checked.",
             "",
             "Exit status: 0 if all seeds passed, 1 if a seed failed, 2 for a usage error."
         })

@@ -41,7 +41,7 @@ import picocli.CommandLine;
         sortOptions = false,
         description = {
             "Runs random combinations of features on real brokers, and checks them against a model.",
-            "See docs/combined-test.md. The exit code is 1 if a run fails, and 2 for bad input."
+            "See docs/dev/combined-test.md. The exit code is 1 if a run fails, and 2 for bad input."
         })
 final class CombinedMain implements Callable<Integer> {
     private static final int EXAMPLES_PER_RULE = 3;

@@ -4,7 +4,7 @@
  * and cooperative consumers, Kafka Streams and Kafka Connect all use the same code.
  *
  * <p>{@link io.millrace.coordinator.group.classic.ClassicGroups} is the entry point. The package uses no clock,
- * randomness or I/O. See docs/design/coordinators.md#classic-groups.
+ * randomness or I/O. See docs/dev/coordinators.md#classic-groups.
  */
 @NullMarked
 package io.millrace.coordinator.group.classic;

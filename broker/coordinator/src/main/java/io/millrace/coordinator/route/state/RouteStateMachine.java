@@ -53,7 +53,7 @@ import java.util.stream.Stream;
  *
  * <p>After a failover between the two commits, the old and the new coordinator may both run COPY n. They write the same
  * offsets to the same partitions, and each partition appends only the first batch that arrives
- * (docs/design/coordinators.md#the-internal-producer).
+ * (docs/dev/coordinators.md#the-internal-producer).
  */
 public final class RouteStateMachine
         implements CoordinatorStateMachine<RouteCommand, KeyedRecord<StoredRouteRecord>, RouteReply> {

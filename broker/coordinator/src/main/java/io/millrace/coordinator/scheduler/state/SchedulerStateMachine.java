@@ -49,7 +49,7 @@ import java.util.function.LongPredicate;
 import java.util.stream.Stream;
 
 /**
- * The decisions of one scheduler (docs/design/queues.md#the-scheduler). All records of a decision are committed
+ * The decisions of one scheduler (docs/dev/queues.md#the-scheduler). All records of a decision are committed
  * atomically.
  *
  * <p>A message is assigned to a numbered write before the write starts. From then on it cannot be cancelled. An

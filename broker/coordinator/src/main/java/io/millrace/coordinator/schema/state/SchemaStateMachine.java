@@ -40,7 +40,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * The schema registry (docs/design/coordinators.md#the-schema-registry). Pass the log to {@link #replay} first. Only
+ * The schema registry (docs/dev/coordinators.md#the-schema-registry). Pass the log to {@link #replay} first. Only
  * {@link #size} is thread-safe.
  *
  * <p>A deposed coordinator can respond until it writes. Every reply therefore follows a record, if necessary a barrier.

@@ -31,7 +31,7 @@ import org.agrona.collections.Int2ObjectHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The lanes of one group, as a part of its replicated state (docs/design/queues.md#lanes). An offset is in at most one
+ * The lanes of one group, as a part of its replicated state (docs/dev/queues.md#lanes). An offset is in at most one
  * lane, is below its cursor, and is not tracked. With key order, a record key is in at most one lane of each kind.
  */
 public final class LaneTable {

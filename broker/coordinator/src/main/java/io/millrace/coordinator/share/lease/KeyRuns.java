@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The rules for <i>key runs</i> (docs/design/queues.md#key-runs). With key order, a key would otherwise advance by one
+ * The rules for <i>key runs</i> (docs/dev/queues.md#key-runs). With key order, a key would otherwise advance by one
  * message for each round trip and commit. A run is the oldest unfinished messages of a key, leased together to a
  * consumer that handles them one after another. All of them but the first are <i>successors</i>.
  *

@@ -54,7 +54,7 @@ import java.util.function.Predicate;
  * <p>An AVAILABLE or DELAYED message also fails when its time to live ends. A consumer sees a lease only after its
  * commit, so a new coordinator cannot give the message, or the next one of its key, to a second consumer.
  *
- * <p>A <i>poll</i> is a request without a session (docs/design/queues.md#polls). It may still acknowledge a message
+ * <p>A <i>poll</i> is a request without a session (docs/dev/queues.md#polls). It may still acknowledge a message
  * that has become AVAILABLE or DELAYED after its lease.
  *
  * <p>Stored member ids include the principal; see {@link ShareContext#memberKey}.

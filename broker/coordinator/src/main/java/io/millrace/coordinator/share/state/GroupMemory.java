@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The heap of one group, which is charged to its owner (docs/design/queues.md#the-heap-of-a-group).
+ * The heap of one group, which is charged to its owner (docs/dev/queues.md#the-heap-of-a-group).
  *
  * <p>A group pays {@link #GROUP_BYTES} for as long as it exists. That covers {@link #MESSAGES_MIN} messages and a small
  * amount of each other {@link Part}, so the group can deliver and settle messages even if no memory is free.

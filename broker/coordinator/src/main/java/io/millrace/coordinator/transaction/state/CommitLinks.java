@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 
 /**
  * The pairs of partitions and groups that a coordinator's recent commits have connected. A standby needs them to find
- * what depends on a partition that it cannot copy (docs/design/recovery.md#stuck-partitions). They are not replicated.
+ * what depends on a partition that it cannot copy (docs/dev/recovery.md#stuck-partitions). They are not replicated.
  * Not thread-safe.
  */
 final class CommitLinks {

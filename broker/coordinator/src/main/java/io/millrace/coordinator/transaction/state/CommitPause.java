@@ -10,7 +10,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * A coordinator's pause of commit decisions for checkpoints (docs/design/recovery.md#checkpoints). It is not
+ * A coordinator's pause of commit decisions for checkpoints (docs/dev/recovery.md#checkpoints). It is not
  * replicated, and it expires. The caller detects an interrupted pause by a change of the version. Not thread-safe.
  */
 final class CommitPause {

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A seeded simulation of one classic group in virtual time. Messages are lost, duplicated and delayed. Members start,
- * leave, crash and restart, and the coordinator fails over and loses uncommitted records. See docs/simulation.md for
+ * leave, crash and restart, and the coordinator fails over and loses uncommitted records. See docs/dev/simulation.md for
  * the properties that it checks.
  */
 final class ClassicSimulation implements ClassicOutput {

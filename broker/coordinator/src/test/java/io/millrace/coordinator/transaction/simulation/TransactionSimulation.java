@@ -48,7 +48,7 @@ import java.util.function.Consumer;
 
 /**
  * One run of producers, a transaction coordinator, a group coordinator and partitions, on one thread in virtual time. A
- * seed determines the whole run. See {@code docs/simulation.md}.
+ * seed determines the whole run. See {@code docs/dev/simulation.md}.
  */
 final class TransactionSimulation {
     static final String GROUP = "group";

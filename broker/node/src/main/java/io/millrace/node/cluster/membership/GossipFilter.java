@@ -19,7 +19,7 @@ import java.util.concurrent.ConcurrentHashMap;
 /**
  * Akka's serializer for cluster messages, except that it drops gossip in which this member is Down. Akka would stop the
  * shards, and so all replicas. The broker detaches instead, and keeps serving
- * (docs/design/membership.md#akka-membership). Thread-safe.
+ * (docs/dev/membership.md#akka-membership). Thread-safe.
  */
 public final class GossipFilter extends SerializerWithStringManifest {
     /** The identifier of Akka's own serializer, so that the bytes on the wire do not change. */

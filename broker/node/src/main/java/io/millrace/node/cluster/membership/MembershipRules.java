@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The rules by which one broker joins the Akka cluster, proposes to down members, and carries out what the metadata group
- * has committed (docs/design/membership.md#akka-membership). Pure, and not thread-safe.
+ * has committed (docs/dev/membership.md#akka-membership). Pure, and not thread-safe.
  *
  * <pre>
  *  observation                                               action

@@ -17,7 +17,7 @@ import java.util.function.IntPredicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The choice of the brokers that may stop at the same time (docs/design/membership.md#akka-membership). Pure. */
+/** The choice of the brokers that may stop at the same time (docs/dev/membership.md#akka-membership). Pure. */
 public final class RestartPlanner {
     /**
      * A Raft group. During a reassignment, the metadata does not show which of the old and new members are voters at

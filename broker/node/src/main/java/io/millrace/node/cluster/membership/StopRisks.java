@@ -15,7 +15,7 @@ import java.util.function.Function;
 import java.util.function.IntPredicate;
 
 /**
- * The effects that stopping a broker would have on its Raft groups (docs/design/membership.md#stopping-a-broker). Pure.
+ * The effects that stopping a broker would have on its Raft groups (docs/dev/membership.md#stopping-a-broker). Pure.
  *
  * <p>A group <em>blocks</em> the stop if it would lose its majority or its {@code min.insync.replicas} only because other
  * members are down or behind, or because a reassignment is in progress. Waiting can end that. A group that cannot

@@ -1,5 +1,5 @@
 /**
- * The Akka cluster, which follows the decisions of the metadata group (docs/design/membership.md#akka-membership).
+ * The Akka cluster, which follows the decisions of the metadata group (docs/dev/membership.md#akka-membership).
  *
  * <p>Start with the pure {@code MembershipRules}. {@code MembershipManager} feeds them and performs their plan. Akka's
  * membership decides only when a starting broker can host replicas, and where the controller runs.

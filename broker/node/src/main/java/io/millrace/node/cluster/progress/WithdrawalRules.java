@@ -6,7 +6,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * The rules by which a broker withdraws from the cluster and returns (docs/design/storage.md#hung-and-full-disks).
+ * The rules by which a broker withdraws from the cluster and returns (docs/dev/storage.md#hung-and-full-disks).
  * Pure, and not thread-safe.
  *
  * <pre>

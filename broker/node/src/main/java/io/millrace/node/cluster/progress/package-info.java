@@ -1,6 +1,6 @@
 /**
  * The detection of a broker that responds to its peers but makes no progress
- * (docs/design/storage.md#hung-and-full-disks). {@code ProgressMonitor} measures, and {@code WithdrawalRules} decides.
+ * (docs/dev/storage.md#hung-and-full-disks). {@code ProgressMonitor} measures, and {@code WithdrawalRules} decides.
  */
 @NullMarked
 package io.millrace.node.cluster.progress;

@@ -17,7 +17,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * The measurement of the disk space that each owner's topics take (docs/design/requests.md#storage-quotas). It builds
+ * The measurement of the disk space that each owner's topics take (docs/dev/requests.md#storage-quotas). It builds
  * this broker's reports for the usage exchange, and adds up those of all brokers. It reads no files. Thread-safe.
  */
 public final class StorageMeter {

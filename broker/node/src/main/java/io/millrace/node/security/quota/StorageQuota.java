@@ -15,7 +15,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * The limit on the disk space of each owner's topics (docs/design/requests.md#storage-quotas). Thread-safe.
+ * The limit on the disk space of each owner's topics (docs/dev/requests.md#storage-quotas). Thread-safe.
  *
  * <p>A write is checked against the latest {@link #update}, and is not charged. The check is by owner, so a topic that
  * was created since that update is covered too.

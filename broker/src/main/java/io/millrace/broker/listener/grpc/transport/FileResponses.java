@@ -8,7 +8,7 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 
 /**
- * The responses of one stream whose records are still in a segment file (docs/design/requests.md#reads-from-files).
+ * The responses of one stream whose records are still in a segment file (docs/dev/requests.md#reads-from-files).
  *
  * <p>Akka gRPC can carry only bytes on the heap. For such a response, the service therefore emits a valid message
  * without records, and adds the complete response here. The transport sends the complete response, or the message

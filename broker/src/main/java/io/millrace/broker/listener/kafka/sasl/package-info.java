@@ -4,7 +4,7 @@
  *
  * <p>This package only parses the mechanisms' messages. The {@code Authenticator} of all protocols checks the
  * credentials, so its throttling, auditing and session expiry apply. Kafka's own SASL servers are not used, because
- * they would block a thread while a check is delayed (docs/design/requests.md#the-kafka-protocol).
+ * they would block a thread while a check is delayed (docs/dev/requests.md#the-kafka-protocol).
  */
 @NullMarked
 package io.millrace.broker.listener.kafka.sasl;
