@@ -96,5 +96,34 @@
         </includes>
       </resource>
     </resources>
+    <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-antrun-plugin</artifactId>
+        <executions>
+          <!-- bin/chaos uses the CLI's libraries, which have all of the AWS SDK except its SQS client. -->
+          <execution>
+            <id>sqs-client</id>
+            <phase>package</phase>
+            <goals>
+              <goal>run</goal>
+            </goals>
+            <configuration>
+              <target>
+                <sync todir="${project.build.directory}/lib">
+                  <mappedresources>
+                    <restrict>
+                      <path refid="maven.test.classpath"/>
+                      <name regex="(sqs|aws-json-protocol)-[0-9.]+jar$"/>
+                    </restrict>
+                    <flattenmapper/>
+                  </mappedresources>
+                </sync>
+              </target>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
   </build>
 </project>

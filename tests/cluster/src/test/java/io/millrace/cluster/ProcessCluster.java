@@ -327,7 +327,12 @@ public final class ProcessCluster implements AutoCloseable {
 
     /** Makes later processes start faster, with a small heap. */
     public void useSmallProcesses() {
-        extraOptions = " -Xmx384m -Xmn48m -XX:+UseSerialGC";
+        addJavaOptions("-Xmx384m -Xmn48m -XX:+UseSerialGC");
+    }
+
+    /** Adds JVM options, separated by spaces, for the processes that start later. */
+    public void addJavaOptions(String options) {
+        extraOptions += " " + options;
     }
 
     /** Makes {@link #start(int)} use a wrapper command for each broker. See {@link #startThrough}. */

@@ -14,17 +14,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 
 /** A chaos run with a high rate of writes, and with clients in processes of their own that are killed and paused. */
 final class Chaos implements AutoCloseable {
     private static final int BROKERS = FaultyCluster.BROKERS;
-
-    /** The broker whose resources are sampled. A restart would hide a leak. */
-    static final int SAMPLED_BROKER = 1;
 
     private final Path directory;
     private final List<Fault> plan;
@@ -37,7 +32,6 @@ final class Chaos implements AutoCloseable {
     /** Present after the start of a run with transactions. */
     private volatile Optional<Transfers> transfers = Optional.empty();
 
-    private volatile Optional<ResourceUsage> resources = Optional.empty();
     /** Present in a secure run. */
     private final Optional<Path> caFile;
 
@@ -79,18 +73,6 @@ final class Chaos implements AutoCloseable {
     /** Multiplies the intervals of the clients' faults and bursts. Restarting JVMs takes most of a small machine. */
     void setSpacing(int spacing) {
         this.spacing = spacing;
-    }
-
-    void sampleResources() {
-        // With the defaults, these would take days to fill, and their growth would hide a leak.
-        cluster.addEnvironment(Map.of(
-                "MILLRACE_SEGMENT_SIZE",
-                "128 KiB",
-                "MILLRACE_PARTITION_CACHE_SIZE",
-                "64 KiB",
-                "MILLRACE_REMOTE_STORAGE_CACHE_SIZE",
-                "16 MiB"));
-        resources = Optional.of(new ResourceUsage(cluster, SAMPLED_BROKER, directory));
     }
 
     /**
@@ -135,7 +117,6 @@ final class Chaos implements AutoCloseable {
                 log("rotated the certificates of all brokers; new handshakes on all ports show the new serial numbers");
                 faults.startClock(); // the fault plan starts now
             }
-            resources.ifPresent(usage -> usage.start(millis));
             if (hasMachines) {
                 faults.operator.startRequests(caFile.isPresent());
             }
@@ -155,7 +136,6 @@ final class Chaos implements AutoCloseable {
             }
             load.stop();
             awaitAgreement();
-            resources.ifPresent(ResourceUsage::print);
 
             if (consumers > 0) {
                 members.awaitAll(load.sentByPartition());
@@ -269,18 +249,9 @@ final class Chaos implements AutoCloseable {
         return problems == 0 && group;
     }
 
-    static double percentile(List<Double> values, double share) {
-        double[] sorted =
-                values.stream().flatMapToDouble(DoubleStream::of).sorted().toArray();
-        return sorted[(int) Math.ceil(share * sorted.length) - 1];
-    }
-
     @Override
     public void close() throws IOException {
-        resources.ifPresent(ResourceUsage::close);
-
         members.close();
-
         transfers.ifPresent(Transfers::close);
         faults.close();
     }

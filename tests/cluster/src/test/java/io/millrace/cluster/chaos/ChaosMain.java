@@ -20,15 +20,17 @@ import java.util.stream.Stream;
 public final class ChaosMain {
     private static final String USAGE = """
             Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N] [--kafka] [--secure]
-                             [--transactions] [--resources] [--max-gap SECONDS] [--partitions N]
+                             [--transactions] [--max-gap SECONDS] [--partitions N]
                              [--disks] [--spacing N]
                    bin/chaos --failovers N [--rate N]
                    bin/chaos --combined [--help]
+                   bin/chaos --soak [--help]
 
             Runs three broker processes on loopback, under load. The first form kills, pauses and
             partitions them and cuts single links at random (for 10 minutes by default), and then verifies all records.
             The second form kills a partition's leader N times and measures how long no record is acknowledged.
             The third form runs random combinations of all features, and checks them against a model.
+            The fourth form runs one cluster for hours, and checks that its use of resources does not keep growing.
 
             The first form also reports the time unavailable while a majority was running and connected. A broker is
             running unless the run has killed or paused it. After a kill, it is running once its HTTP port is open.
@@ -43,8 +45,6 @@ public final class ChaosMain {
               --disks        put each broker on loop devices (needs root), which hang, fail, fill up and lose power;
                              with libfaketime, also step the clocks; also use idle partitions, old records and admin
                              requests, and with --secure, deleted users
-              --resources    never kill broker 1, and sample its heap, threads, descriptors and internal topics;
-                             caches and segments are small, so that they fill early in the run
               --spacing N    multiply by N the time between faults of processes, and between bursts of transfers
                              (default: 1; use 3 for all workloads on two cores)
               --max-gap N    fail if such a gap lasts longer than N seconds (default: no limit)
@@ -66,8 +66,6 @@ public final class ChaosMain {
     private boolean secure;
     private boolean kafka;
     private boolean transactions;
-
-    private boolean resources;
     private boolean disks;
 
     private ChaosMain() {}
@@ -95,7 +93,6 @@ public final class ChaosMain {
                 case "--transactions" -> transactions = true;
 
                 case "--disks" -> disks = true;
-                case "--resources" -> resources = true;
                 case "--minutes" -> millis = number(option, remaining) * 60_000;
                 case "--seconds" -> millis = number(option, remaining) * 1_000;
                 case "--max-gap" -> gapMillisMax = number(option, remaining) * 1_000;
@@ -168,7 +165,6 @@ public final class ChaosMain {
                 + (consumers > 0 ? " --consumers " + consumers : "")
                 + (spacing > 1 ? " --spacing " + spacing : "") + (kafka ? " --kafka" : "") + (secure ? " --secure" : "")
                 + (transactions ? " --transactions" : "")
-                + (resources ? " --resources" : "")
                 + (disks ? " --disks" : ""));
         List<Fault> plan = new ArrayList<>(FaultPlan.of(seed, 3, millis, spacing));
 
@@ -177,18 +173,11 @@ public final class ChaosMain {
             System.out.println("faults of disks and clocks: " + Machines.availableFaults());
             plan = FaultPlan.withMachineFaults(plan, Machines.availableFaults(), seed, millis);
         }
-        if (resources) {
-            plan = FaultPlan.withoutKillsOf(Chaos.SAMPLED_BROKER, plan);
-        }
         try (Chaos run = new Chaos(directory, plan, partitions, consumers, seed, secure)) {
             closeOnExit(run);
             run.setSpacing(spacing);
             if (disks) {
                 run.useMachines();
-            }
-
-            if (resources) {
-                run.sampleResources();
             }
             return run.run(recordsPerSecond, millis, gapMillisMax, kafka, transactions || kafka);
         }

@@ -1,6 +1,7 @@
 package io.millrace.cluster.chaos;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.millrace.cluster.Percentiles;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.audit.Audit;
 import io.millrace.cluster.workload.Load;
@@ -67,9 +68,9 @@ final class Failovers implements AutoCloseable {
         System.out.printf(
                 "%-46s p50 %6.0f ms   p90 %6.0f ms   max %6.0f ms   n=%d%n",
                 what,
-                Chaos.percentile(values, 0.5),
-                Chaos.percentile(values, 0.9),
-                Chaos.percentile(values, 1),
+                Percentiles.of(values, 0.5),
+                Percentiles.of(values, 0.9),
+                Percentiles.of(values, 1),
                 values.size());
     }
 

@@ -49,20 +49,6 @@ public final class FaultPlan {
         return plan;
     }
 
-    /** Returns the plan with each kill of the broker replaced by a pause. */
-    static List<Fault> withoutKillsOf(int broker, List<Fault> plan) {
-        return plan.stream()
-                .map(fault -> fault.kind() == Fault.Kind.KILL && fault.broker() == broker
-                        ? new Fault(
-                                Fault.Kind.PAUSE,
-                                fault.beginMillis(),
-                                fault.endMillis() - fault.beginMillis(),
-                                List.of(broker),
-                                false)
-                        : fault)
-                .toList();
-    }
-
     /**
      * Generates one fault of each group for every 30 s. Only one broker loses data, because the cluster survives only the
      * damage of a minority. A broker with a faulty disk is not killed or paused, because a process can neither die nor

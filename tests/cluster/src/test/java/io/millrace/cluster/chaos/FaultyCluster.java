@@ -1,5 +1,6 @@
 package io.millrace.cluster.chaos;
 
+import io.millrace.cluster.Percentiles;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.audit.Availability;
 import io.millrace.cluster.chaos.audit.Availability.Outage;
@@ -395,7 +396,7 @@ public final class FaultyCluster implements AutoCloseable {
                     .add(load.longestGapMillis(each.beginNanos(), each.endNanos() + GRACE_PERIOD_NANOS));
         }
         gaps.forEach((kind, all) -> System.out.printf(
-                "%-12s %6d %18.0f %18.0f%n", kind, all.size(), Chaos.percentile(all, 0.5), Chaos.percentile(all, 1)));
+                "%-12s %6d %18.0f %18.0f%n", kind, all.size(), Percentiles.of(all, 0.5), Percentiles.of(all, 1)));
         System.out.println(
                 "(a gap is the longest time in which some partition acknowledged nothing, during or shortly after"
                         + " the fault; overlapping faults share it)");

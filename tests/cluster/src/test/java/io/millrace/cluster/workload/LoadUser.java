@@ -62,6 +62,11 @@ public final class LoadUser {
 
     /** Returns the properties with which a Kafka client acts as this user. */
     public static String kafkaProperties(Path caFile) {
+        return kafkaProperties(caFile, NAME, PASSWORD);
+    }
+
+    /** Returns the properties with which a Kafka client acts as any user. */
+    public static String kafkaProperties(Path caFile, String name, String password) {
         return """
                 security.protocol=SASL_SSL
                 ssl.truststore.type=PEM
@@ -69,7 +74,7 @@ public final class LoadUser {
                 sasl.mechanism=SCRAM-SHA-256
                 sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \\
                     username="%s" password="%s";
-                """.formatted(caFile, NAME, PASSWORD);
+                """.formatted(caFile, name, password);
     }
 
     /** Returns a client of this user, or an anonymous one if there is no CA file. */

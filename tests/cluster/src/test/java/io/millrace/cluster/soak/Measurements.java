@@ -1,0 +1,82 @@
+package io.millrace.cluster.soak;
+
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * All series of a run. Besides the quantities of the chart, it has the number of live objects of each class, which shows
+ * a leak that is too small to show in the heap. Thread-safe.
+ */
+final class Measurements {
+    /** The rise per quarter in the objects of one class that counts as noise. */
+    private static final int OBJECTS_TOLERANCE = 20;
+
+    private final Map<Quantity, Map<String, Series>> quantities = new EnumMap<>(Quantity.class);
+    private final Map<String, Series> objects = new TreeMap<>();
+
+    /**
+     * Adds a sample.
+     *
+     * @param source the broker or protocol that was measured
+     * @param progress the elapsed part of the run, from 0 to 1
+     */
+    synchronized void add(Quantity quantity, String source, double progress, double value) {
+        quantities
+                .computeIfAbsent(quantity, _ -> new TreeMap<>())
+                .computeIfAbsent(source, _ -> new Series())
+                .add(progress, value);
+    }
+
+    /** Adds the live objects of a process, by class. A class gets a series when it first has enough of them to matter. */
+    synchronized void addObjects(String source, double progress, Map<String, Long> counts) {
+        counts.forEach((type, count) -> {
+            String name = source + ", objects of " + type;
+            if (count > OBJECTS_TOLERANCE || objects.containsKey(name)) {
+                objects.computeIfAbsent(name, _ -> new Series()).add(progress, count);
+            }
+        });
+    }
+
+    /** Returns the samples of a quantity, by source. */
+    synchronized Map<String, List<Series.Sample>> samplesOf(Quantity quantity) {
+        Map<String, List<Series.Sample>> samples = new TreeMap<>();
+        quantities.getOrDefault(quantity, Map.of()).forEach((source, series) -> samples.put(source, series.samples()));
+        return samples;
+    }
+
+    /** Returns a line for each quantity and source, with the medians of the four quarters. */
+    synchronized List<String> summary() {
+        List<String> lines = new ArrayList<>();
+        quantities.forEach((quantity, sources) ->
+                sources.forEach((source, series) -> lines.add(describe(source + ", " + quantity.title, series))));
+        return lines;
+    }
+
+    /** Returns a line for each series that keeps growing. */
+    synchronized List<String> growing() {
+        List<String> lines = new ArrayList<>();
+        quantities.forEach((quantity, sources) -> sources.forEach((source, series) -> {
+            if (series.keepsGrowing(quantity.tolerance)) {
+                lines.add(describe(source + ", " + quantity.title, series));
+            }
+        }));
+        objects.forEach((name, series) -> {
+            if (series.keepsGrowing(OBJECTS_TOLERANCE)) {
+                lines.add(describe(name, series));
+            }
+        });
+        return lines;
+    }
+
+    private static String describe(String name, Series series) {
+        StringBuilder line = new StringBuilder();
+        for (int quarter = 1; quarter <= Series.QUARTERS; quarter++) {
+            line.append(String.format(Locale.ROOT, "%10.1f", series.median(quarter)));
+        }
+        return line + "  " + name;
+    }
+}
