@@ -41,7 +41,7 @@ class HeapBudgetTest {
         assertThat(sum + HeapBudget.IDLE_BYTES).as(output).isLessThanOrEqualTo(heapMib << 20);
     }
 
-    /** The figures of docs/scale.md and docs/limitations.md. */
+    /** The figures of docs/scale.md and docs/guides/tiered-storage.md. */
     @Test
     void gibOfHeapRunsMoreThan10000ReplicasOfWhich6500MayBeTiered() {
         PassivationSettings settings =
