@@ -18,9 +18,9 @@ final class CommandSuggestions {
     /** Returns the full names of the visible subcommands that the input abbreviates or misspells. */
     static List<String> similarTo(String input, CommandLine parent) {
         String typed = input.toLowerCase(Locale.ROOT);
-        return parent.getSubcommands().values().stream()
+        return MillraceCli.visibleSubcommands(parent).stream()
                 .map(CommandLine::getCommandSpec)
-                .filter(command -> !command.usageMessage().hidden() && isSimilar(typed, command.name()))
+                .filter(command -> isSimilar(typed, command.name()))
                 .map(CommandSpec::qualifiedName)
                 .toList();
     }

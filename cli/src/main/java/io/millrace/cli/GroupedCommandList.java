@@ -21,7 +21,7 @@ final class GroupedCommandList implements IHelpSectionRenderer {
             new Group("Security", List.of("security", "user", "acl", "whoami")),
             new Group("Backup, migration and recovery", List.of("backup", "mirror", "standby", "log", "recover")),
             new Group("Testing", List.of("demo", "bench", "simulate")),
-            new Group("Setup", List.of("context", "completion", "class-archives")));
+            new Group("Setup", List.of("context", "completion", "class-archives", "version", "help")));
 
     @Override
     public String render(Help help) {

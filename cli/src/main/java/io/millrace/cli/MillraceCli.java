@@ -121,7 +121,8 @@ public final class MillraceCli implements Runnable {
     /** Builds only the named subcommand if that suffices, because picocli takes long to inspect all of them. */
     private static CommandLine commandLineFor(Console console, String name) {
         Supplier<Object> named = subcommands(console).get(name);
-        return named == null || name.equals("completion") ? commandLine(console) : commandLine(console, List.of(named));
+        boolean needsAll = name.equals("completion") || name.equals("help");
+        return named == null || needsAll ? commandLine(console) : commandLine(console, List.of(named));
     }
 
     /** Returns the factories of the subcommands by name. {@link GroupedCommandList} orders them in the help text. */
@@ -157,6 +158,8 @@ public final class MillraceCli implements Runnable {
         all.put("whoami", () -> new WhoAmICommand(console));
         all.put("context", () -> ContextCommands.commandLine(console));
         all.put("completion", () -> new CompletionCommand(console));
+        all.put("version", VersionCommand::new);
+        all.put("help", () -> new HelpCommand(console));
         all.put("wait-ready", () -> new WaitReadyCommand(console));
         return all;
     }
@@ -181,6 +184,17 @@ public final class MillraceCli implements Runnable {
             command.getCommandSpec().preprocessor(new LeadingConnectionOptions());
         }
         command.getSubcommands().values().forEach(MillraceCli::configure);
+        if (command.getCommandName().equals("list")) {
+            command.getCommandSpec().aliases("ls");
+        }
+    }
+
+    /** Returns the subcommands that the help lists. One with an alias occurs only once. */
+    public static List<CommandLine> visibleSubcommands(CommandLine parent) {
+        return parent.getSubcommands().values().stream()
+                .distinct()
+                .filter(command -> !command.getCommandSpec().usageMessage().hidden())
+                .toList();
     }
 
     private static int onUsageError(Console console, ParameterException e) {
@@ -201,7 +215,7 @@ public final class MillraceCli implements Runnable {
         if (!e.isUnknownOption()) {
             return subcommands.isEmpty()
                     ? "unexpected argument '" + first + "'"
-                    : "unknown command '" + first + "'" + suggestion(console, e.getCommandLine(), first);
+                    : unknownCommand(console, e.getCommandLine(), first);
         }
         int connectionOptions = subcommands.isEmpty() ? 0 : LeadingConnectionOptions.count(unmatched);
         if (connectionOptions == unmatched.size()) {
@@ -216,14 +230,15 @@ public final class MillraceCli implements Runnable {
     }
 
     /**
-     * Suggests the top-level command with this name, such as {@code consume} for {@code topic consume}, or else the
-     * subcommands with a similar name.
+     * Returns the error for an unknown subcommand. It suggests the top-level command with this name, such as
+     * {@code consume} for {@code topic consume}, or else the subcommands with a similar name.
      */
-    private static String suggestion(Console console, CommandLine parent, String name) {
+    static String unknownCommand(Console console, CommandLine parent, String name) {
         List<String> commands = subcommands(console).containsKey(name)
                 ? List.of("millrace " + name)
                 : CommandSuggestions.similarTo(name, parent);
-        return commands.isEmpty() ? "" : " (did you mean '" + String.join("' or '", commands) + "'?)";
+        return "unknown command '" + name + "'"
+                + (commands.isEmpty() ? "" : " (did you mean '" + String.join("' or '", commands) + "'?)");
     }
 
     private static int onFailure(Console console, Exception thrown) throws Exception {

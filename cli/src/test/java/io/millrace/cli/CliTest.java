@@ -40,6 +40,8 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledOnOs;
@@ -350,6 +352,61 @@ class CliTest {
 
         assertThat(new String(bash.getInputStream().readAllBytes(), UTF_8)).isEqualTo("create\n");
         assertThat(script).content().contains("--bootstrap-server").doesNotContain("wait-ready");
+    }
+
+    @Test
+    @Tag("slow") // The stage slow installs fish.
+    void fishCompletesCommandsOptionsAndValues(@TempDir Path directory) throws Exception {
+        Path script = Files.writeString(
+                directory.resolve("millrace.fish"), run("completion", "fish").out());
+
+        assertThat(completeInFish(script, "millrace topic cr")).containsExactly("create");
+        assertThat(completeInFish(script, "millrace -b host:1 topic cr")).containsExactly("create");
+        assertThat(completeInFish(script, "millrace topic create list --repli")).contains("--replication-factor");
+        assertThat(completeInFish(script, "millrace topic ls --inter")).containsExactly("--internal");
+        assertThat(completeInFish(script, "millrace produce t --compression zs")).containsExactly("zstd");
+        assertThat(completeInFish(script, "millrace ")).contains("topic").doesNotContain("wait-ready", "create");
+    }
+
+    private static List<String> completeInFish(Path script, String line) throws IOException {
+        Process fish;
+        try {
+            fish = new ProcessBuilder(
+                            "fish", "--no-config", "-c", "source $argv[1]; complete -C $argv[2]", script.toString(), line)
+                    .start();
+        } catch (IOException e) {
+            return Assumptions.abort("fish is not on the PATH");
+        }
+        return new String(fish.getInputStream().readAllBytes(), UTF_8)
+                .lines()
+                .map(candidate -> candidate.split("\t", 2)[0])
+                .toList();
+    }
+
+    @Test
+    void helpCommandShowsTheSameTextAsTheOption() {
+        assertThat(run("help").out()).contains("Everyday commands").isEqualTo(run("--help").out());
+        assertThat(run("help", "topic", "create").out())
+                .contains("--partitions")
+                .isEqualTo(run("topic", "create", "--help").out());
+        assertThat(run("help", "broker", "start").out()).contains("Run 'millrace broker start --help'");
+
+        Result misspelt = run("help", "topic", "craete");
+        assertThat(misspelt.status()).isEqualTo(2);
+        assertThat(misspelt.err()).contains("did you mean 'millrace topic create'?");
+    }
+
+    @Test
+    void versionCommandPrintsTheSameAsTheOption() {
+        assertThat(run("version").out()).startsWith("millrace ").isEqualTo(run("--version").out());
+    }
+
+    @Test
+    void lsIsAnAliasOfList() {
+        cluster.createTopic("listed", 1);
+        assertThat(run("topic", "ls").out()).contains("listed").isEqualTo(run("topic", "list").out());
+        assertThat(run("cluster", "voters", "ls", "--help").out()).contains("millrace cluster voters list");
+        assertThat(run("topic", "lst").err()).contains("(did you mean 'millrace topic list'?)");
     }
 
     @Test

@@ -15,6 +15,7 @@ public final class LauncherCommands {
     private LauncherCommands() {}
 
     /** A command that accepts any arguments and refers the user to the launcher. */
+    @Command(footer = {"", "Run '${COMMAND-FULL-NAME} --help' for its options."})
     private abstract static class LauncherCommand implements Runnable {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
         @Spec

@@ -1,5 +1,7 @@
 package io.millrace.cli.support;
 
+import java.util.stream.Collectors;
+import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
@@ -14,6 +16,6 @@ public abstract class CommandGroup implements Runnable {
     public final void run() {
         throw new ParameterException(
                 spec.commandLine(),
-                "missing command: " + String.join(", ", spec.subcommands().keySet()));
+                "missing command: " + spec.subcommands().values().stream().map(CommandLine::getCommandName).distinct().collect(Collectors.joining(", ")));
     }
 }

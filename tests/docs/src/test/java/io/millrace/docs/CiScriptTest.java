@@ -68,6 +68,7 @@ class CiScriptTest {
         writeProgram(directory.resolve(".ci/lib.sh"), "require() { :; }");
         writeProgram(directory.resolve("weed"), "");
         writeProgram(directory.resolve("kcat"), "");
+        writeProgram(directory.resolve("fish"), "");
 
         Result result = runCopy(directory, ".ci/run", "combined");
 

@@ -429,7 +429,7 @@ class CliWithBrokersTest {
         if (command.getCommandSpec().findOption("--json") != null) {
             names.add(command.getCommandSpec().qualifiedName());
         }
-        command.getSubcommands().values().forEach(subcommand -> names.addAll(commandsWithJsonOption(subcommand)));
+        MillraceCli.visibleSubcommands(command).forEach(subcommand -> names.addAll(commandsWithJsonOption(subcommand)));
         return names;
     }
 
