@@ -71,6 +71,18 @@ require_testcontainers() {
     testcontainers=$(cat "$list")
 }
 
+# Unpacks the sources of release 3.0.0 from the git history into $tools, and prints their directory.
+previous_release() {
+    local commit=c08e123caac5161d481511589ba4f200e2343d14
+    local directory=$tools/millrace-$commit
+    if [ ! -d "$directory" ]; then
+        git cat-file -e "$commit" || fail "commit $commit is not in this clone. Run 'git fetch --unshallow'."
+        mkdir -p "$directory.partial"
+        git archive "$commit" | tar -x -C "$directory.partial" && mv "$directory.partial" "$directory" || exit 1
+    fi
+    echo "$directory"
+}
+
 # Fails unless the text in the first argument contains all other arguments.
 expect() {
     local text=$1 part
