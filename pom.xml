@@ -6,7 +6,7 @@
 
   <groupId>io.millrace</groupId>
   <artifactId>millrace</artifactId>
-  <version>3.0.0</version>
+  <version>4.0.0</version>
   <packaging>pom</packaging>
   <name>Millrace</name>
   <description>A distributed message queue on Akka: every partition is a Raft group.</description>

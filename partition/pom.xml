@@ -7,7 +7,7 @@
   <parent>
     <groupId>io.millrace</groupId>
     <artifactId>millrace</artifactId>
-    <version>3.0.0</version>
+    <version>4.0.0</version>
   </parent>
   <artifactId>millrace-partition</artifactId>
   <name>Millrace partition</name>

@@ -1,7 +1,7 @@
 # Three secure brokers in three racks, with tiered storage. In the root of a checkout:
 #
 #   mvn -B -DskipTests package
-#   docker build -f deploy/docker/Dockerfile -t millrace:3.0.0 .
+#   docker build -f deploy/docker/Dockerfile -t millrace:4.0.0 .
 #   bin/millrace security init deploy/compose/secrets --context compose --host 'localhost,broker-{id}'
 #   sudo chown -R 10001 deploy/compose/secrets/broker-*
 #   docker compose -f deploy/compose/compose.yaml up --wait
@@ -12,7 +12,7 @@
 name: millrace
 
 x-broker: &broker
-  image: millrace:3.0.0
+  image: millrace:4.0.0
   pull_policy: never
   command: [broker, start, --config, /security/security.conf]
   restart: unless-stopped

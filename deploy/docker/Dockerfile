@@ -1,7 +1,7 @@
 # An image with the broker and the CLI. See ../README.md for its use. In the root of a checkout:
 #
 #   mvn -B -DskipTests clean package
-#   docker build -f deploy/docker/Dockerfile -t millrace:3.0.0 .
+#   docker build -f deploy/docker/Dockerfile -t millrace:4.0.0 .
 
 # The base image needs Java 25 or later, glibc, bash and useradd.
 ARG BASE_IMAGE=docker.io/library/eclipse-temurin:25-jre

@@ -2,5 +2,5 @@ apiVersion: v2
 name: millrace
 description: A cluster of Millrace brokers
 type: application
-version: 3.0.0
-appVersion: "3.0.0"
+version: 4.0.0
+appVersion: "4.0.0"

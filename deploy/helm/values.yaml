@@ -3,7 +3,7 @@
 # No image is published. Build ../docker/Dockerfile, and push it to your own registry.
 image:
   repository: millrace
-  tag: "3.0.0"
+  tag: "4.0.0"
   pullPolicy: IfNotPresent
   pullSecrets: [] # such as [{name: registry}]
 

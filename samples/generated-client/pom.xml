@@ -12,7 +12,7 @@
   <properties>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <millrace.version>3.0.0</millrace.version>
+    <millrace.version>4.0.0</millrace.version>
     <protobuf.version>3.25.9</protobuf.version>
     <!-- Prevents the JVM's warnings about native access and sun.misc.Unsafe in the tests. -->
     <argLine>--enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow</argLine>

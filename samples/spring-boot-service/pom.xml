@@ -17,7 +17,7 @@
 
   <properties>
     <java.version>25</java.version>
-    <millrace.version>3.0.0</millrace.version>
+    <millrace.version>4.0.0</millrace.version>
     <!-- Prevents the JVM's warnings about native access and sun.misc.Unsafe in the tests. -->
     <argLine>--enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow</argLine>
   </properties>

@@ -10,7 +10,7 @@
 
   <groupId>io.millrace</groupId>
   <artifactId>millrace-kafka-ecosystem</artifactId>
-  <version>3.0.0</version>
+  <version>4.0.0</version>
   <packaging>pom</packaging>
 
   <profiles>

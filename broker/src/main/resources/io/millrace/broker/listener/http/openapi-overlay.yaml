@@ -2,7 +2,7 @@
 openapi: 3.1.0
 info:
   title: Millrace HTTP management API
-  version: "3.0.0"
+  version: "4.0.0"
   license: {name: Apache-2.0, identifier: Apache-2.0}
   description: |
     Every broker serves this API on its HTTP port (millrace.http; by default port 9192 on the loopback address).
