@@ -18,7 +18,7 @@ jobs:
       fail-fast: false
       matrix:
         stage:
-          [full-lint, seeds, mutants, fresh-seeds, long, ecosystem, frameworks, combinations, long-chaos, disks, racks, laptop, upgrade, arm64, wine, fuzz]
+          [full-lint, seeds, mutants, fresh-seeds, long, ecosystem, frameworks, combinations, long-chaos, soak, disks, racks, laptop, upgrade, arm64, wine, fuzz]
     uses: ./.github/workflows/run.yml
     with:
       name: ${{ matrix.stage }}

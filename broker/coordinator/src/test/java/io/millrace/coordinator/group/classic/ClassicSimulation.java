@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A seeded simulation of one classic group in virtual time. Messages are lost, duplicated and delayed. Members start,
- * leave, crash and restart, and the coordinator fails over and loses uncommitted records. See docs/dev/simulation.md for
- * the properties that it checks.
+ * leave, crash and restart, and the coordinator fails over and loses uncommitted records. See docs/dev/simulation.md
+ * for the properties that it checks.
  */
 final class ClassicSimulation implements ClassicOutput {
     private static final String GROUP = "g";
