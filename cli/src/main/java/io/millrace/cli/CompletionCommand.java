@@ -43,7 +43,8 @@ final class CompletionCommand implements Runnable {
     public void run() {
         console.print(
                 switch (shell) {
-                    case BASH, ZSH -> AutoComplete.bash(spec.root().name(), spec.root().commandLine());
+                    case BASH, ZSH ->
+                        AutoComplete.bash(spec.root().name(), spec.root().commandLine());
                     case FISH -> FishCompletion.script(spec.root());
                 });
     }

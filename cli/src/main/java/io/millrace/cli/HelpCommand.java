@@ -19,7 +19,9 @@ final class HelpCommand implements Runnable {
     @Spec
     private CommandSpec spec;
 
-    @Parameters(paramLabel = "COMMAND", description = "The command, such as 'topic create'. Default: list all commands.")
+    @Parameters(
+            paramLabel = "COMMAND",
+            description = "The command, such as 'topic create'. Default: list all commands.")
     private List<String> names = new ArrayList<>();
 
     HelpCommand(Console console) {

@@ -39,7 +39,6 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -364,7 +363,8 @@ class CliTest {
         assertThat(completeInFish(script, "millrace -b host:1 topic cr")).containsExactly("create");
         assertThat(completeInFish(script, "millrace topic create list --repli")).contains("--replication-factor");
         assertThat(completeInFish(script, "millrace topic ls --inter")).containsExactly("--internal");
-        assertThat(completeInFish(script, "millrace produce t --compression zs")).containsExactly("zstd");
+        assertThat(completeInFish(script, "millrace produce t --compression zs"))
+                .containsExactly("zstd");
         assertThat(completeInFish(script, "millrace ")).contains("topic").doesNotContain("wait-ready", "create");
     }
 
@@ -372,7 +372,12 @@ class CliTest {
         Process fish;
         try {
             fish = new ProcessBuilder(
-                            "fish", "--no-config", "-c", "source $argv[1]; complete -C $argv[2]", script.toString(), line)
+                            "fish",
+                            "--no-config",
+                            "-c",
+                            "source $argv[1]; complete -C $argv[2]",
+                            script.toString(),
+                            line)
                     .start();
         } catch (IOException e) {
             return Assumptions.abort("fish is not on the PATH");
@@ -385,7 +390,9 @@ class CliTest {
 
     @Test
     void helpCommandShowsTheSameTextAsTheOption() {
-        assertThat(run("help").out()).contains("Everyday commands").isEqualTo(run("--help").out());
+        assertThat(run("help").out())
+                .contains("Everyday commands")
+                .isEqualTo(run("--help").out());
         assertThat(run("help", "topic", "create").out())
                 .contains("--partitions")
                 .isEqualTo(run("topic", "create", "--help").out());
@@ -398,13 +405,17 @@ class CliTest {
 
     @Test
     void versionCommandPrintsTheSameAsTheOption() {
-        assertThat(run("version").out()).startsWith("millrace ").isEqualTo(run("--version").out());
+        assertThat(run("version").out())
+                .startsWith("millrace ")
+                .isEqualTo(run("--version").out());
     }
 
     @Test
     void lsIsAnAliasOfList() {
         cluster.createTopic("listed", 1);
-        assertThat(run("topic", "ls").out()).contains("listed").isEqualTo(run("topic", "list").out());
+        assertThat(run("topic", "ls").out())
+                .contains("listed")
+                .isEqualTo(run("topic", "list").out());
         assertThat(run("cluster", "voters", "ls", "--help").out()).contains("millrace cluster voters list");
         assertThat(run("topic", "lst").err()).contains("(did you mean 'millrace topic list'?)");
     }

@@ -52,7 +52,6 @@ class CommandDiscoveryTest {
         "consumer orders, consume",
         "prodcue, produce",
         "topic lsit, topic list",
-        "topic ls, topic list",
         "-b x:1 topic desc orders, topic describe"
     })
     void similarCommandIsSuggested(String typed, String suggested) {

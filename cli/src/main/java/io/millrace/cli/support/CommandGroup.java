@@ -16,6 +16,10 @@ public abstract class CommandGroup implements Runnable {
     public final void run() {
         throw new ParameterException(
                 spec.commandLine(),
-                "missing command: " + spec.subcommands().values().stream().map(CommandLine::getCommandName).distinct().collect(Collectors.joining(", ")));
+                "missing command: "
+                        + spec.subcommands().values().stream()
+                                .map(CommandLine::getCommandName)
+                                .distinct()
+                                .collect(Collectors.joining(", ")));
     }
 }

@@ -12,7 +12,8 @@ public final class Percentiles {
      * @param share above 0, and at most 1
      */
     public static double of(Collection<Double> values, double share) {
-        double[] sorted = values.stream().mapToDouble(Double::doubleValue).sorted().toArray();
+        double[] sorted =
+                values.stream().mapToDouble(Double::doubleValue).sorted().toArray();
         return sorted[(int) Math.ceil(share * sorted.length) - 1];
     }
 }

@@ -14,8 +14,9 @@ import java.util.function.BooleanSupplier;
  * is received unchanged. Like a supervisor, it replaces a sender or a receiver that has failed.
  */
 final class Exchange {
+    static final Duration RETRY_DELAY = Duration.ofSeconds(1);
+
     private static final String PADDING = "x".repeat(200);
-    private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
     /** The receiver of an exchange's results. It is called on several threads. */
     interface Listener {

@@ -14,24 +14,31 @@ class MeasurementsTest {
 
     @Test
     void steadyGrowthIsFoundDespiteNoise() {
-        assertThat(growthOfHeap(progress -> 60 + 16 * progress)).singleElement().asString().contains("Live heap");
+        assertThat(growthOfHeap(progress -> 60 + 16 * progress))
+                .singleElement()
+                .asString()
+                .contains("Live heap");
     }
 
     @Test
     void growthIsFoundUnderASawtooth() {
-        assertThat(growthOfHeap(progress -> 60 + 24 * progress + progress * 200 % 10)).hasSize(1);
+        assertThat(growthOfHeap(progress -> 60 + 24 * progress + progress * 200 % 10))
+                .hasSize(1);
     }
 
     @Test
     void warmUpIsNoGrowth() {
-        assertThat(growthOfHeap(progress -> 60 + 100 * Math.min(progress, 0.45))).isEmpty();
+        assertThat(growthOfHeap(progress -> 60 + 100 * Math.min(progress, 0.45)))
+                .isEmpty();
     }
 
     @Test
     void singleStepIsNoGrowthWheneverItOccurs() {
         for (int percent = 0; percent < 100; percent++) {
             double at = percent / 100.0;
-            assertThat(growthOfHeap(progress -> progress < at ? 60 : 90)).as("at %s", at).isEmpty();
+            assertThat(growthOfHeap(progress -> progress < at ? 60 : 90))
+                    .as("at %s", at)
+                    .isEmpty();
         }
     }
 

@@ -153,7 +153,8 @@ final class Soak implements AutoCloseable {
 
         String source = "broker " + broker;
         ProcessProbe process = new ProcessProbe(cluster.pid(broker));
-        measurements.add(Quantity.NATIVE_MEMORY, source, progress, process.anonymousBytes() / MEBIBYTE - HEAP_MEBIBYTES);
+        measurements.add(
+                Quantity.NATIVE_MEMORY, source, progress, process.anonymousBytes() / MEBIBYTE - HEAP_MEBIBYTES);
         measurements.add(Quantity.THREADS, source, progress, process.threads());
         measurements.add(Quantity.OPEN_FILES, source, progress, process.openFiles());
         ProcessProbe.LiveHeap heap = process.liveHeap(histogramOf("broker-" + broker, progress));

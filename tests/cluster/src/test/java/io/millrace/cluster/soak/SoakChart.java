@@ -55,7 +55,8 @@ final class SoakChart {
             add("<path d='M0 %.1f h%d' stroke='#ccc'/>", y, PLOT_WIDTH);
             add(
                     "<text x='-5' y='%.1f' text-anchor='end'>%s</text>",
-                    y + 4, step.multiply(BigDecimal.valueOf(line)).stripTrailingZeros().toPlainString());
+                    y + 4,
+                    step.multiply(BigDecimal.valueOf(line)).stripTrailingZeros().toPlainString());
             add(
                     "<text x='%.1f' y='%d' text-anchor='middle'>%.0f%s</text>",
                     PLOT_WIDTH * line / 4.0, PLOT_HEIGHT + 15, minutes * line / 4.0, line == 4 ? " min" : "");

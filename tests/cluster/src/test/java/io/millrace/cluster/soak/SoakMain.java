@@ -31,7 +31,8 @@ final class SoakMain implements Callable<Integer> {
     @CommandLine.Option(
             names = "--minutes",
             paramLabel = "N",
-            description = "The length of the run. Below " + JUDGED_MINUTES_MIN + ", growth is not checked. Default: 120.")
+            description =
+                    "The length of the run. Below " + JUDGED_MINUTES_MIN + ", growth is not checked. Default: 120.")
     private int minutes = 120;
 
     @CommandLine.Option(

@@ -62,7 +62,7 @@ final class Tenants implements AutoCloseable {
     void start() throws InterruptedException {
         ApplicationKind[] kinds = ApplicationKind.values();
         for (ApplicationKind kind : kinds) {
-            String name = kind.label() + ".permanent";
+            String name = kind.label() + "_permanent";
             Tenant permanent = new Tenant(cluster, name, name, true);
             Application application = create(kind, permanent);
             Duration delay = TURNOVER.multipliedBy(threads.size() / 2).dividedBy(kinds.length);
@@ -87,7 +87,7 @@ final class Tenants implements AutoCloseable {
         long nextNanos = System.nanoTime() + delay.toNanos();
         for (int number = 0; !stopping.await(nextNanos - System.nanoTime(), TimeUnit.NANOSECONDS); number++) {
             nextNanos = System.nanoTime() + TURNOVER.toNanos();
-            String name = "%s.%06d".formatted(kind.label(), number);
+            String name = "%s_%06d".formatted(kind.label(), number);
             boolean sharesTopic = kind.canShareTopic && number % 2 == 1;
             Tenant tenant = new Tenant(cluster, name, sharesTopic ? permanent.topic() : name, false);
             Application application = create(kind, tenant);
@@ -114,6 +114,7 @@ final class Tenants implements AutoCloseable {
                 change.run();
             } catch (Exception e) {
                 reportError(tenant, e);
+                var _ = stopping.await(Exchange.RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS);
                 throw new AssertionError(e);
             }
         });

@@ -156,7 +156,8 @@ abstract class KafkaApplication implements Application {
         @Override
         public void create(MillraceClient operator) throws Exception {
             super.create(operator);
-            operator.queueAdmin().alterGroup(tenant.name(), Map.of("defaults", "kafka", "auto.offset.reset", "earliest"));
+            operator.queueAdmin()
+                    .alterGroup(tenant.name(), Map.of("defaults", "kafka", "auto.offset.reset", "earliest"));
         }
 
         @Override

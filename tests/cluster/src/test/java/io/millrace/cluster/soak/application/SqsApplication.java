@@ -31,8 +31,8 @@ record SqsApplication(Tenant tenant, boolean isFifo) implements Application {
     @Override
     public void create(MillraceClient operator) {
         try (SqsClient sqs = connect(SENDING_BROKER)) {
-            sqs.createQueue(request ->
-                    request.queueName(queue()).attributes(isFifo ? Map.of(QueueAttributeName.FIFO_QUEUE, "true") : Map.of()));
+            sqs.createQueue(request -> request.queueName(queue())
+                    .attributes(isFifo ? Map.of(QueueAttributeName.FIFO_QUEUE, "true") : Map.of()));
         }
     }
 
@@ -94,11 +94,13 @@ record SqsApplication(Tenant tenant, boolean isFifo) implements Application {
         TrustManager trust = TlsStores.trustManager(
                 tenant.cluster().security().authority().certifiedKey().chain());
         return SqsClient.builder()
-                .endpointOverride(URI.create("https://127.0.0.1:" + tenant.cluster().httpPort(broker)))
+                .endpointOverride(
+                        URI.create("https://127.0.0.1:" + tenant.cluster().httpPort(broker)))
                 .region(Region.US_EAST_1)
                 .credentialsProvider(StaticCredentialsProvider.create(
                         AwsSessionCredentials.create(tenant.name(), "unused", Tenant.PASSWORD)))
-                .httpClientBuilder(Apache5HttpClient.builder().tlsTrustManagersProvider(() -> new TrustManager[] {trust}))
+                .httpClientBuilder(
+                        Apache5HttpClient.builder().tlsTrustManagersProvider(() -> new TrustManager[] {trust}))
                 .build();
     }
 }
