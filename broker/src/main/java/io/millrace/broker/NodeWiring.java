@@ -10,6 +10,7 @@ import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.common.memory.HeapBudget;
 import io.millrace.common.memory.MemoryPools;
+import io.millrace.common.net.PeriodicTask;
 import io.millrace.controller.Controller;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.liveness.BrokerLiveness;
@@ -53,6 +54,7 @@ import io.millrace.node.security.quota.Quotas;
 import io.millrace.node.security.quota.StorageMeter;
 import io.millrace.node.storage.DiskMonitor;
 import io.millrace.node.storage.DiskReport;
+import io.millrace.node.storage.JournalCleaner;
 import io.millrace.partition.hosting.ReplicaContext;
 import io.millrace.partition.hosting.Scrubber;
 import io.millrace.partition.memory.ProducerMemory;
@@ -78,7 +80,9 @@ import io.millrace.requests.health.ClusterClock;
 import io.millrace.requests.metadata.TopicLookup;
 import io.millrace.requests.metrics.RequestMeters;
 import io.millrace.requests.tracing.OpenTelemetryWriteTracer;
+import java.nio.file.Path;
 import java.time.Clock;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -214,6 +218,7 @@ final class NodeWiring {
                         settings.brokerId(), producerMemory, replicas.registry()::evict, NodeWiring::monotonicMillis),
                 "producer-memory");
         startScrubber();
+        startJournalCleaner(system);
         this.gateway = startGateway();
         this.inspection = startInspection();
         this.quotas = createQuotas();
@@ -315,6 +320,20 @@ final class NodeWiring {
                     "scrubber",
                     logDispatcher());
         }
+    }
+
+    private void startJournalCleaner(ActorSystem<?> system) {
+        Path snapshots = Path.of(system.settings().config().getString("akka.persistence.snapshot-store.local.dir"));
+        var cleaner = new JournalCleaner(snapshots, resources.journalListener::deleteEvents);
+        PeriodicTask task = PeriodicTask.retrying("journal-cleanup", () -> {
+            if (metadata.state().caughtUp()) {
+                cleaner.clean(metadata.current().deletedTopicIds());
+            }
+        });
+        Duration interval = settings.cleanupInterval();
+        system.scheduler()
+                .scheduleWithFixedDelay(
+                        interval, interval, task, system.dispatchers().lookup(logDispatcher()));
     }
 
     private ReplicaContext replicaContext(PeerRouter router) {

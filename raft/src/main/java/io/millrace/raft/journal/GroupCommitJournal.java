@@ -19,6 +19,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.iq80.leveldb.WriteBatch;
 import scala.concurrent.Future;
 import scala.jdk.javaapi.FutureConverters;
@@ -34,6 +35,9 @@ import scala.jdk.javaapi.FutureConverters;
 public final class GroupCommitJournal extends AsyncWriteJournal {
     /** The check for lost events waits this long, so that it does not slow the start of the broker. */
     private static final long CHECK_DELAY_SECONDS = 10;
+
+    /** The number of keys at which {@link #deleteAll} writes a batch. */
+    private static final int DELETIONS_PER_WRITE = 1_000;
 
     private final Serialization serialization;
     private final Executor blocking;
@@ -75,6 +79,7 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
         }
         this.listener = context().system().settings().setup().get(JournalListener.class);
         this.commits = new GroupCommit(this::write, blocking);
+        listener.ifPresent(present -> present.onOpened(this::deleteAll));
         // This fails only if the journal is closed or unusable, which the members then report.
         var _ = CompletableFuture.runAsync(
                 () -> listener.ifPresent(
@@ -144,6 +149,34 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
                         ByteBuffer.allocate(Long.BYTES).putLong(last).array());
             }
         }));
+    }
+
+    /**
+     * Deletes every trace of the selected persistence ids, whose actors must never run again. It bypasses the group
+     * commit, in which one write that finds the disk full would fail all later ones. Blocks.
+     */
+    private void deleteAll(Predicate<String> isSelected) {
+        List<byte[]> keys = new ArrayList<>();
+        for (Optional<String> id = firstIdFrom(new byte[0]); id.isPresent(); ) {
+            JournalKey key = new JournalKey(id.get());
+            if (isSelected.test(id.get())) {
+                scan(key, 0, (sequenceNr, _) -> keys.add(key.at(sequenceNr)));
+            }
+            id = firstIdFrom(key.end());
+            if (keys.size() >= DELETIONS_PER_WRITE || (id.isEmpty() && !keys.isEmpty())) {
+                db.join().write(batch -> keys.forEach(batch::delete));
+                keys.clear();
+            }
+        }
+    }
+
+    private Optional<String> firstIdFrom(byte[] key) {
+        List<String> first = new ArrayList<>();
+        db.join().scan(key, row -> {
+            first.add(JournalKey.persistenceIdOf(row.getKey()));
+            return false;
+        });
+        return first.stream().findFirst();
     }
 
     @Override

@@ -27,6 +27,16 @@ final class JournalKey {
                 .array();
     }
 
+    /** Returns the persistence id of any of its keys. */
+    static String persistenceIdOf(byte[] key) {
+        return new String(key, Short.BYTES, key.length - Short.BYTES - Long.BYTES, StandardCharsets.UTF_8);
+    }
+
+    /** Returns a key that sorts after all keys of this persistence id, and before those of the next one. */
+    byte[] end() {
+        return at(-1);
+    }
+
     byte[] at(long sequenceNr) {
         return ByteBuffer.allocate(prefix.length + Long.BYTES)
                 .put(prefix)

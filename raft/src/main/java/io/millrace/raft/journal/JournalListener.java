@@ -10,18 +10,21 @@ import java.io.UncheckedIOException;
 import java.util.Collections;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 
 /**
- * An observer of the writes of the {@link GroupCommitJournal}. It is passed in the actor system's setup, because Akka
- * instantiates the journal.
+ * The broker's connection to the {@link GroupCommitJournal}. It observes the writes, and deletes obsolete events. It is
+ * passed in the actor system's setup, because Akka instantiates the journal.
  */
 public final class JournalListener extends Setup {
     private final LongConsumer nanos;
     private final DiskOperations operations;
     private final ReplicaTable table;
     private final Set<String> incomplete = ConcurrentHashMap.newKeySet();
+    private volatile Consumer<Predicate<String>> deletion = _ -> {};
 
     /**
      * Creates the listener.
@@ -55,6 +58,20 @@ public final class JournalListener extends Setup {
     /** Returns a view of the persistence ids that lack events, and have not written a new one since. */
     public Set<String> incomplete() {
         return Collections.unmodifiableSet(incomplete);
+    }
+
+    /** @param deleteAll deletes the events of the persistence ids that a predicate selects */
+    void onOpened(Consumer<Predicate<String>> deleteAll) {
+        deletion = deleteAll;
+    }
+
+    /**
+     * Deletes all events of the selected persistence ids, except of those that the replica table still has. Their
+     * replicas may be running, because a row is removed only with the replica's files. Blocks.
+     */
+    public void deleteEvents(Predicate<String> isObsolete) {
+        deletion.accept(id ->
+                isObsolete.test(id) && table.row(RowKind.JOURNAL, id).get().position() == 0);
     }
 
     void observe(Runnable write) {

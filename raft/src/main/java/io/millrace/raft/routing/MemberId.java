@@ -2,6 +2,9 @@ package io.millrace.raft.routing;
 
 /** The identity of one member of a Raft group. Implementations are immutable values. */
 public interface MemberId {
+    /** The start of every {@link #persistenceId}. */
+    String PERSISTENCE_PREFIX = "raft|";
+
     /** Returns the group's unique name, which is a valid file name. It names the log's directory and the journal. */
     String group();
 
@@ -21,7 +24,7 @@ public interface MemberId {
 
     /** Returns the {@link #persistenceId} of a member that is known only by the name of its directory. */
     static String persistenceIdOf(String group, int brokerId) {
-        return "raft|" + group + "@" + brokerId;
+        return PERSISTENCE_PREFIX + group + "@" + brokerId;
     }
 
     /** Returns the id of the same group's member on another broker. */

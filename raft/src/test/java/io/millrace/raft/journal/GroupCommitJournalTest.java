@@ -5,20 +5,27 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.actor.ActorRef;
 import akka.actor.ActorSystem;
+import akka.actor.BootstrapSetup;
 import akka.persistence.AtomicWrite;
 import akka.persistence.JournalProtocol;
 import akka.persistence.Persistence;
 import akka.persistence.PersistentImpl;
 import akka.persistence.PersistentRepr;
 import akka.testkit.javadsl.TestKit;
+import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.millrace.raft.log.SimulatedStorage;
+import io.millrace.raft.log.storage.DiskOperations;
 import io.millrace.raft.log.storage.OutOfSpace;
+import io.millrace.raft.log.table.ReplicaTable;
+import io.millrace.raft.log.table.RowKind;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -199,6 +206,38 @@ class GroupCommitJournalTest {
             }
         } finally {
             TestKit.shutdownActorSystem(oracleSystem);
+        }
+    }
+
+    @Test
+    void obsoleteIdsAreDeletedOnceTheReplicaTableHasForgottenThem(@TempDir File directory) throws IOException {
+        ReplicaTable table = ReplicaTable.read(new SimulatedStorage());
+        table.start();
+        JournalListener listener = new JournalListener(_ -> {}, new DiskOperations(), table);
+        Config config = ConfigFactory.parseMap(Map.of("millrace.journal.dir", directory.toString()))
+                .withFallback(ConfigFactory.load());
+        ActorSystem system =
+                ActorSystem.create("journal", BootstrapSetup.create(config).and(listener));
+        try (table) {
+            JournalClient client = new JournalClient(system, GROUP_COMMIT_PLUGIN);
+            List<String> removed = List.of("raft|gone", "raft|gone-long", "raft|reassigned");
+            for (String id : removed) {
+                client.write(id, 1, id.equals("raft|gone") ? 1_500 : 3);
+                client.deleteUpTo(id, 1);
+                table.row(RowKind.JOURNAL, id).remove();
+            }
+            client.write("raft|gone-but-running", 1, 3);
+
+            listener.deleteEvents(id -> id.startsWith("raft|gone"));
+
+            for (String id : List.of("raft|gone", "raft|gone-long")) {
+                assertThat(client.replay(id, 1, Long.MAX_VALUE, 9)).containsExactly("highest 0");
+            }
+            for (String id : List.of("raft|reassigned", "raft|gone-but-running")) {
+                assertThat(client.replay(id, 1, Long.MAX_VALUE, 9)).containsExactly(id + " 3", "highest 3");
+            }
+        } finally {
+            TestKit.shutdownActorSystem(system);
         }
     }
 
