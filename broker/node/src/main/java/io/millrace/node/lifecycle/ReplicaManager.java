@@ -202,7 +202,8 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
                         runner.fileTasks.execute(() -> services.cleaner().onReassignment(id, index)));
         step(new LifecycleEvent.AssignmentsChanged(changes.removed(), changes.assigned()));
         if (!changes.deletedTopics().isEmpty()) {
-            services.leaderDirectory().tell(new LeaderDirectory.RemoveTopics(changes.deletedTopics()));
+            services.leaderDirectory()
+                    .tell(new LeaderDirectory.RemoveTopics(latest.metadata().deletedTopicIds()));
         }
         if (appliedIndex == 0) {
             ActorRef<Command> self = getContext().getSelf();

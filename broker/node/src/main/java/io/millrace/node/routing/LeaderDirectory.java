@@ -22,8 +22,8 @@ import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,12 +53,11 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     /** Subscribes an actor to all future changes, until it stops. */
     public record Subscribe(ActorRef<LeaderChanged> subscriber) implements Command {}
 
-    /** Removes the entries of deleted topics. */
-    public record RemoveTopics(Set<Long> topicIds) implements Command {
-        public RemoveTopics {
-            topicIds = Set.copyOf(topicIds);
-        }
-    }
+    /**
+     * Removes the entries of all deleted topics, and not only of the latest. A broker that applies a deletion later than
+     * this one can still send a claim for the topic, which the next removal then finds.
+     */
+    public record RemoveTopics(LongPredicate isDeleted) implements Command {}
 
     /** The directories of the other live brokers, by broker id. A restarted broker has a different reference. */
     record Peers(Map<Integer, ActorRef<Command>> directories) implements Command {}
@@ -297,10 +296,10 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     }
 
     private Behavior<Command> onRemoveTopics(RemoveTopics message) {
-        ownClaims.keySet().removeIf(key -> message.topicIds().contains(key.topicId()));
-        rivals.keySet().removeIf(key -> message.topicIds().contains(key.topicId()));
+        ownClaims.keySet().removeIf(key -> message.isDeleted().test(key.topicId()));
+        rivals.keySet().removeIf(key -> message.isDeleted().test(key.topicId()));
         leaders.keySet().removeIf(key -> {
-            boolean deleted = message.topicIds().contains(key.topicId());
+            boolean deleted = message.isDeleted().test(key.topicId());
             if (deleted) {
                 notifySubscribers(key);
             }

@@ -16,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -217,7 +216,18 @@ class LeaderDirectoryTest {
     void deletedTopicIsRemoved() {
         claim(3, remoteRef);
 
-        directory.tell(new LeaderDirectory.RemoveTopics(Set.of(7L)));
+        directory.tell(new LeaderDirectory.RemoveTopics(id -> id == 7));
+        sync();
+
+        assertThat(view.leaderOf(PARTITION)).isEmpty();
+    }
+
+    @Test
+    void lateClaimForADeletedTopicGoesWithTheNextDeletion() {
+        directory.tell(new LeaderDirectory.RemoveTopics(id -> id == 7));
+        claim(3, remoteRef);
+
+        directory.tell(new LeaderDirectory.RemoveTopics(id -> id == 7 || id == 8));
         sync();
 
         assertThat(view.leaderOf(PARTITION)).isEmpty();
