@@ -56,6 +56,47 @@ class IdempotentProducerTest {
     }
 
     @Test
+    void topicThatWasIdleIsForgottenAndReturnsWithANewProducerId() {
+        Producer producer = fixture.client.newProducer();
+        cluster.createTopic("orders", 1);
+        producer.sendSync(value("before"));
+        producer.flush(); // The record counts as pending until its callback has returned.
+
+        sendToNewTopicsForTenMinutes(producer);
+        producer.sendSync(value("after"));
+
+        assertThat(cluster.values("orders", 0)).containsExactly("before", "after");
+        assertThat(cluster.producerIdsIssued()).isEqualTo(2);
+    }
+
+    @Test
+    void topicWithAPendingRecordIsKept() throws InterruptedException {
+        Producer producer =
+                fixture.client.newProducer(ProducerSettings.DEFAULT.withDeliveryTimeout(Duration.ofHours(1)));
+        cluster.createTopic("orders", 1);
+        HeldProduce held = new HeldProduce();
+        cluster.nextProduce(held);
+        var _ = producer.send(value("before"));
+        held.awaitArrival();
+
+        sendToNewTopicsForTenMinutes(producer);
+        var _ = producer.send(value("after"));
+        held.release();
+        producer.flush();
+
+        assertThat(cluster.values("orders", 0)).containsExactly("before", "after");
+        assertThat(cluster.producerIdsIssued()).isEqualTo(1);
+    }
+
+    private void sendToNewTopicsForTenMinutes(Producer producer) {
+        for (String topic : List.of("first", "second")) {
+            fixture.timers.advance(Duration.ofMinutes(5));
+            cluster.createTopic(topic, 1);
+            producer.sendSync(ProducerRecord.of(topic, Bytes.utf8("v")));
+        }
+    }
+
+    @Test
     void sendToARemovedPartitionRefreshesThePartitionCount() {
         cluster.createTopic("orders", 8);
         Producer producer = fixture.client.newProducer();

@@ -9,6 +9,7 @@ import io.millrace.protocol.record.CompressionTypes;
 import io.millrace.protocol.v1.GetMetadataResponse;
 import io.millrace.protocol.v1.Topic;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -24,15 +25,24 @@ import org.jspecify.annotations.Nullable;
 /**
  * The client's cache of brokers and partition leaders. It is filled from metadata responses and from the leader hints
  * of other brokers. At most one metadata request per topic is in flight. A topic is refreshed after a failure and when
- * its entry expires.
+ * its entry expires. A topic that is no longer used is evicted, because a client may outlive any number of topics.
  */
 public final class MetadataCache {
+    /** How long an unused topic stays at least. The value is that of Kafka's {@code metadata.max.idle.ms}. */
+    static final Duration IDLE_TIME = Duration.ofMinutes(5);
+
     private final List<HostPort> bootstrap;
     private final Duration maxAge;
     private final Timers timers;
     private final Function<String, CompletableFuture<GetMetadataResponse>> fetchMetadata;
     private final ConcurrentMap<String, CompletableFuture<TopicView>> inFlight = new ConcurrentHashMap<>();
     private volatile ClusterView view = ClusterView.EMPTY;
+
+    /** The cached topics that have routed a request since the last eviction. A consumer never refreshes its topic. */
+    private final Set<String> routed = ConcurrentHashMap.newKeySet();
+
+    /** Guarded by {@code this}. */
+    private long evictedAtNanos;
 
     /**
      * Creates an empty cache.
@@ -50,6 +60,7 @@ public final class MetadataCache {
         this.maxAge = maxAge;
         this.timers = timers;
         this.fetchMetadata = fetchMetadata;
+        this.evictedAtNanos = timers.nanoTime();
     }
 
     /**
@@ -110,17 +121,25 @@ public final class MetadataCache {
     }
 
     Optional<HostPort> leaderAddress(String topic, int partition) {
-        return view.leaderAddress(topic, partition);
+        return routingView(topic).leaderAddress(topic, partition);
     }
 
     /** Returns the addresses of the partition's known followers. */
     List<HostPort> followerAddresses(String topic, int partition) {
-        return view.followerAddresses(topic, partition);
+        return routingView(topic).followerAddresses(topic, partition);
     }
 
     /** Returns the addresses of the partition's known replicas in the given rack. */
     List<HostPort> replicaAddressesIn(String rack, String topic, int partition) {
-        return view.replicaAddressesIn(rack, topic, partition);
+        return routingView(topic).replicaAddressesIn(rack, topic, partition);
+    }
+
+    private ClusterView routingView(String topic) {
+        ClusterView current = view;
+        if (!routed.contains(topic) && current.topics().containsKey(topic)) {
+            routed.add(topic);
+        }
+        return current;
     }
 
     /**
@@ -161,12 +180,26 @@ public final class MetadataCache {
 
     void merge(GetMetadataResponse response) {
         long now = timers.nanoTime();
-        update(v -> v.updated(response, now));
+        update(v -> withoutIdleTopics(v.updated(response, now), now));
     }
 
     public void merge(Topic topic) {
         long now = timers.nanoTime();
-        update(v -> v.withTopic(topic, Set.of(), now));
+        update(v -> withoutIdleTopics(v.withTopic(topic, Set.of(), now), now));
+    }
+
+    /** Evicts at most once per {@link #IDLE_TIME}. It needs no timer, because only a merge makes the cache grow. */
+    private ClusterView withoutIdleTopics(ClusterView current, long nowNanos) {
+        if (nowNanos - evictedAtNanos < IDLE_TIME.toNanos()) {
+            return current;
+        }
+        evictedAtNanos = nowNanos;
+        Map<String, TopicView> topics = new HashMap<>(current.topics());
+        topics.entrySet()
+                .removeIf(topic -> !routed.contains(topic.getKey())
+                        && nowNanos - topic.getValue().updatedAtNanos() >= IDLE_TIME.toNanos());
+        routed.clear();
+        return new ClusterView(current.brokers(), current.racks(), topics);
     }
 
     public void forget(String topic) {

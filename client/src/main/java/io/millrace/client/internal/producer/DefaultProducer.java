@@ -53,6 +53,9 @@ import org.slf4j.LoggerFactory;
 public final class DefaultProducer implements Producer {
     private static final Logger LOG = LoggerFactory.getLogger(DefaultProducer.class);
 
+    /** How long the state of a topic is kept at least after its last record. */
+    private static final Duration TOPIC_IDLE_TIME = Duration.ofMinutes(5);
+
     private final ProducerSettings settings;
     private final PartialBatchPacer pacer;
     private final ClientSettings clientSettings;
@@ -64,9 +67,16 @@ public final class DefaultProducer implements Producer {
     private final ThrottledLog failures;
     private final ConcurrentMap<String, TopicAccumulator> topics = new ConcurrentHashMap<>();
     private final AccumulatorContext accumulatorContext = new AccumulatorContext();
-    private final ProducerIdManager producerIds;
     private final @Nullable Transaction transaction;
     private final Consumer<DefaultProducer> onClose;
+
+    /** Guards changes of {@link #topics}, and the next two fields. */
+    private final Object topicsLock = new Object();
+
+    /** The source of producer ids for topics that are added from now on. */
+    private ProducerIdManager producerIds;
+
+    private long retiredAtNanos;
     private volatile boolean closed;
     /** Whether pending records are failed instead of awaited. */
     private volatile boolean abandoned;
@@ -95,6 +105,7 @@ public final class DefaultProducer implements Producer {
         this.onClose = onClose;
         this.failures = new ThrottledLog(DefaultProducer.class, timers);
         this.producerIds = new ProducerIdManager(caller, clientSettings.attemptTimeout());
+        this.retiredAtNanos = timers.nanoTime();
         this.buffer = new ProducerBuffer(settings.bufferBytesMax(), settings.blockMax());
         this.interceptors = new InterceptorChain(settings.hooks().interceptors());
     }
@@ -205,9 +216,11 @@ public final class DefaultProducer implements Producer {
             if (closed) {
                 throw ProducerErrors.closed();
             }
-            PartitionAccumulator accumulator = commonAccumulator(batch, totalBytes);
+            String topic = batch.getFirst().record().topic();
+            TopicAccumulator accumulators = topicAccumulator(topic);
+            int partition = commonPartition(batch, accumulators, totalBytes);
             reserve("An atomic batch", totalBytes, null);
-            accumulator.appendAtomically(batch);
+            afterWait(topic, accumulators).accumulator(partition).appendAtomically(batch);
         } catch (MillraceException e) {
             batch.forEach(entry -> reject(entry.callback(), e));
         } catch (InterruptedException e) {
@@ -217,11 +230,11 @@ public final class DefaultProducer implements Producer {
         return completions;
     }
 
-    /** Returns the accumulator of the single partition to which all records of an atomic batch belong. */
-    private PartitionAccumulator commonAccumulator(List<PartitionAccumulator.PendingRecord> batch, long totalBytes)
+    /** Returns the single partition to which all records of an atomic batch belong. */
+    private int commonPartition(
+            List<PartitionAccumulator.PendingRecord> batch, TopicAccumulator accumulators, long totalBytes)
             throws InterruptedException {
         ProducerRecord first = batch.get(0).record();
-        TopicAccumulator accumulators = topicAccumulator(first.topic());
         List<OptionalInt> partitions = new ArrayList<>();
         for (int i = 0; i < batch.size(); i++) {
             ProducerRecord record = batch.get(i).record();
@@ -242,10 +255,9 @@ public final class DefaultProducer implements Producer {
             throw ProducerErrors.spansPartitions(
                     conflict.index(), "partition " + conflict.partition(), "partition " + conflict.earlierPartition());
         }
-        return accumulators.accumulator(
-                placement instanceof BatchPlacement.Fixed fixed
-                        ? fixed.partition()
-                        : partitionOf(first, accumulators, totalBytes, null));
+        return placement instanceof BatchPlacement.Fixed fixed
+                ? fixed.partition()
+                : partitionOf(first, accumulators, totalBytes, null);
     }
 
     private void accept(ProducerRecord record, SendCallback completion, @Nullable StagedRecords staged)
@@ -257,7 +269,8 @@ public final class DefaultProducer implements Producer {
         long bytes = PartitionAccumulator.bufferBytesOf(record);
         int partition = partitionOf(record, accumulators, bytes, staged);
         reserve("A record", bytes, staged);
-        PartitionAccumulator accumulator = accumulators.accumulator(partition);
+        PartitionAccumulator accumulator =
+                afterWait(record.topic(), accumulators).accumulator(partition);
         PartitionAccumulator.PendingRecord entry =
                 new PartitionAccumulator.PendingRecord(record, (int) bytes, completion);
         if (staged == null) {
@@ -370,25 +383,54 @@ public final class DefaultProducer implements Producer {
 
     private TopicAccumulator topicAccumulator(String topic) {
         TopicAccumulator accumulators = topics.get(topic);
-        if (accumulators != null) {
+        if (accumulators != null && accumulators.tryUse()) {
             return accumulators;
         }
         Optional<String> problem = TopicName.validationError(topic);
         if (problem.isPresent()) {
             throw new MillraceException(ErrorCode.INVALID_TOPIC_NAME, problem.get(), Map.of("topic", topic));
         }
-        return topics.computeIfAbsent(topic, this::newTopicAccumulator);
+        synchronized (topicsLock) {
+            retireIdleTopics();
+            TopicAccumulator current = topics.computeIfAbsent(topic, this::newTopicAccumulator);
+            var _ = current.tryUse(); // Under this lock, the map has no retired instance.
+            return current;
+        }
+    }
+
+    /**
+     * Drops the state of idle topics, because a producer may outlive any number of them. It needs no timer, because only
+     * a new topic makes that state grow.
+     *
+     * <p>A topic that returns starts again at sequence number 0. With its former producer id, the leader would drop
+     * those batches as duplicates, so later topics get a new id. A transaction cannot change its id, and keeps all topics.
+     */
+    private void retireIdleTopics() {
+        long nowNanos = timers.nanoTime();
+        if (transaction == null && nowNanos - retiredAtNanos >= TOPIC_IDLE_TIME.toNanos()) {
+            retiredAtNanos = nowNanos;
+            if (topics.values().removeIf(TopicAccumulator::retireIfIdle)) {
+                producerIds = new ProducerIdManager(caller, clientSettings.attemptTimeout());
+            }
+        }
+    }
+
+    /** A topic can be retired while a sender waits for metadata or buffer space. */
+    private TopicAccumulator afterWait(String topic, TopicAccumulator before) {
+        return before.tryUse() ? before : topicAccumulator(topic);
     }
 
     private TopicAccumulator newTopicAccumulator(String topic) {
         TopicCreationWait creationWait =
                 new TopicCreationWait(topic, settings.blockMax(), clientSettings.retryPolicy(), timers, random);
+        ProducerIdManager ids = producerIds;
         return new TopicAccumulator(
                 creationWait,
                 partition -> new PartitionAccumulator(
                         topic,
                         partition,
                         creationWait,
+                        ids,
                         settings,
                         clientSettings.attemptTimeout(),
                         caller,
@@ -505,11 +547,6 @@ public final class DefaultProducer implements Producer {
         private final LongAdder recordsRejected = new LongAdder();
         private final LongAdder batchesAcknowledged = new LongAdder();
         private final LongAdder batchLatencyMicros = new LongAdder();
-
-        @Override
-        public CompletableFuture<Long> producerId(long exhausted, Duration timeout) {
-            return producerIds.get(exhausted, timeout);
-        }
 
         @Override
         public @Nullable Transaction transaction() {

@@ -45,9 +45,6 @@ final class PartitionAccumulator {
     interface Context {
         PartialBatchPacer pacer();
 
-        /** Returns a producer id other than {@code exhaustedId}. The future fails after roughly the given timeout. */
-        CompletableFuture<Long> producerId(long exhaustedId, Duration timeout);
-
         /** Returns the transaction that all records belong to, or null. */
         @Nullable Transaction transaction();
 
@@ -86,6 +83,7 @@ final class PartitionAccumulator {
     private final String topic;
     private final int partition;
     private final TopicCreationWait creationWait;
+    private final ProducerIdManager producerIds;
     private final ProducerSettings settings;
     private final Duration linger;
     private final Duration attemptTimeout;
@@ -129,6 +127,7 @@ final class PartitionAccumulator {
             String topic,
             int partition,
             TopicCreationWait creationWait,
+            ProducerIdManager producerIds,
             ProducerSettings settings,
             Duration attemptTimeout,
             RetryingCaller caller,
@@ -137,6 +136,7 @@ final class PartitionAccumulator {
         this.topic = topic;
         this.partition = partition;
         this.creationWait = creationWait;
+        this.producerIds = producerIds;
         this.settings = settings;
         this.linger = Collections.min(
                 List.of(settings.linger(), settings.deliveryTimeout().dividedBy(2)));
@@ -437,7 +437,8 @@ final class PartitionAccumulator {
     private void requestProducerId(Duration timeout) {
         // A request started by another partition may outlast this timeout. The margin lets a specific error arrive
         // before the generic timeout.
-        CompletableFuture<Long> id = context.producerId(exhaustedProducerId(), timeout)
+        CompletableFuture<Long> id = producerIds
+                .get(exhaustedProducerId(), timeout)
                 .copy()
                 .completeOnTimeout(NO_ID, timeout.plus(RESPONSE_MARGIN).toMillis(), TimeUnit.MILLISECONDS);
         Futures.onComplete(

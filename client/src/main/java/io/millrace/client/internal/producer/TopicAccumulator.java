@@ -6,6 +6,7 @@ import io.millrace.protocol.record.RecordBatch;
 import java.util.Collection;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -17,6 +18,15 @@ final class TopicAccumulator {
      */
     private static final int DELTA_BYTES = 3;
 
+    private enum Use {
+        /** The topic has had a record since the last call of {@link #retireIfIdle}. */
+        RECENT,
+        IDLE,
+        /** The producer has dropped this instance, and creates another one for the next record. */
+        RETIRED
+    }
+
+    private final AtomicReference<Use> use = new AtomicReference<>(Use.RECENT);
     private final ConcurrentMap<Integer, PartitionAccumulator> accumulators = new ConcurrentHashMap<>();
     private final TopicCreationWait creationWait;
     private final IntFunction<PartitionAccumulator> factory;
@@ -41,6 +51,19 @@ final class TopicAccumulator {
         this.factory = factory;
         this.stickyIndex = firstStickyIndex & 0xffff;
         this.batchBytesMax = batchBytesMax;
+    }
+
+    /** Announces a record. Returns false if this instance is retired, and must not get it. */
+    boolean tryUse() {
+        return use.get() == Use.RECENT
+                || use.updateAndGet(before -> before == Use.RETIRED ? before : Use.RECENT) == Use.RECENT;
+    }
+
+    /** Retires this instance if no record has been announced since the previous call, and none is pending. */
+    boolean retireIfIdle() {
+        return !use.compareAndSet(Use.RECENT, Use.IDLE)
+                && all().stream().allMatch(PartitionAccumulator::isDone)
+                && use.compareAndSet(Use.IDLE, Use.RETIRED);
     }
 
     TopicCreationWait creationWait() {

@@ -18,6 +18,24 @@ class MetadataCacheTest {
     private final List<CompletableFuture<GetMetadataResponse>> requests = new ArrayList<>();
 
     @Test
+    void onlyUnusedTopicsAreEvicted() {
+        try (TestTimers timers = new TestTimers()) {
+            MetadataCache cache =
+                    new MetadataCache(List.of(), Duration.ofSeconds(10), timers, _ -> new CompletableFuture<>());
+            cache.merge(Topic.newBuilder().setName("consumed").build());
+            for (int minute = 0; minute < 60; minute++) {
+                timers.advance(Duration.ofMinutes(1));
+                var _ = cache.leaderAddress("consumed", 0);
+                cache.merge(Topic.newBuilder().setName("reply-" + minute).build());
+            }
+
+            assertThat(cache.cached("consumed")).isNotNull();
+            assertThat(cache.cached("reply-55")).isNotNull();
+            assertThat(cache.cached("reply-49")).isNull();
+        }
+    }
+
+    @Test
     void lookupDoesNotShareTheUnknownTopicErrorOfAnEarlierRequest() {
         try (TestTimers timers = new TestTimers()) {
             MetadataCache cache = new MetadataCache(List.of(), Duration.ofSeconds(10), timers, topic -> {
