@@ -10,7 +10,10 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** The {@code millrace help} command. Picocli's own one cannot reach a nested command, such as {@code topic create}. */
+/**
+ * The {@code millrace help} command. Picocli's built-in help command cannot show a nested one, such as
+ * {@code topic create}.
+ */
 @Command(name = "help", mixinStandardHelpOptions = true, description = "Show the help of a command.")
 final class HelpCommand implements Runnable {
     private final Console console;

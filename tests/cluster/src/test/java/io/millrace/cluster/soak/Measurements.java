@@ -16,7 +16,8 @@ final class Measurements {
     private static final int OBJECTS_TOLERANCE = 20;
 
     private final Map<Quantity, Map<String, Series>> quantities = new EnumMap<>(Quantity.class);
-    private final Map<String, Series> objects = new TreeMap<>();
+    /** The series of each class, by process. */
+    private final Map<String, Map<String, Series>> objects = new TreeMap<>();
 
     /**
      * Adds a sample.
@@ -33,12 +34,13 @@ final class Measurements {
 
     /** Adds the live objects of a process, by class. A class gets a series when it first has enough of them to matter. */
     synchronized void addObjects(String source, double progress, Map<String, Long> counts) {
+        Map<String, Series> classes = objects.computeIfAbsent(source, _ -> new TreeMap<>());
         counts.forEach((type, count) -> {
-            String name = source + ", objects of " + type;
-            if (count > OBJECTS_TOLERANCE || objects.containsKey(name)) {
-                objects.computeIfAbsent(name, _ -> new Series()).add(progress, count);
+            if (count > OBJECTS_TOLERANCE) {
+                classes.computeIfAbsent(type, _ -> new Series());
             }
         });
+        classes.forEach((type, series) -> series.add(progress, counts.getOrDefault(type, 0L)));
     }
 
     /** Returns the samples of a quantity, by source. */
@@ -64,11 +66,11 @@ final class Measurements {
                 lines.add(describe(source + ", " + quantity.title, series));
             }
         }));
-        objects.forEach((name, series) -> {
+        objects.forEach((source, classes) -> classes.forEach((type, series) -> {
             if (series.keepsGrowing(OBJECTS_TOLERANCE)) {
-                lines.add(describe(name, series));
+                lines.add(describe(source + ", objects of " + type, series));
             }
-        });
+        }));
         return lines;
     }
 

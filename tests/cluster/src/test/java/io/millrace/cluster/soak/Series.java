@@ -7,7 +7,7 @@ import java.util.List;
 /**
  * The samples of one quantity during a run, and the rule that decides whether it keeps growing. Not thread-safe.
  *
- * <p>The run has four quarters, of which the first is the warm-up. A quarter has <em>risen</em> if three of its four
+ * <p>The run has four quarters, of which the first is the warm-up. A quarter has <em>risen</em> if 75% of its
  * samples exceed the median of the quarter before it by more than the tolerance. A quantity keeps growing if both of the
  * last two quarters have risen. A single step, a spike and a sawtooth therefore pass.
  */
@@ -34,7 +34,7 @@ final class Series {
         return List.copyOf(samples);
     }
 
-    /** Returns the median of a quarter from 1 to 4, or NaN if it has no samples. */
+    /** Returns the median of a quarter from 1 to 4, or 0 if it has no samples. */
     double median(int quarter) {
         return percentile(quarter, 0.5);
     }
@@ -53,6 +53,6 @@ final class Series {
                 .filter(sample -> quarterOf(sample.progress()) == quarter)
                 .map(Sample::value)
                 .toList();
-        return values.isEmpty() ? Double.NaN : Percentiles.of(values, share);
+        return values.isEmpty() ? 0 : Percentiles.of(values, share);
     }
 }

@@ -108,9 +108,7 @@ final class Soak implements AutoCloseable {
     private Void restartNowAndThen() throws IOException, InterruptedException {
         long intervalMillis = Math.max(RESTART_INTERVAL_MIN.toMillis(), length.toMillis() / RESTARTS);
         for (boolean kills = false; !ended.await(intervalMillis, TimeUnit.MILLISECONDS); kills = !kills) {
-            if (!cluster.process(RESTARTING_BROKER).orElseThrow().isAlive()) {
-                throw new AssertionError("broker " + RESTARTING_BROKER + " has exited by itself");
-            }
+            checkRunning(RESTARTING_BROKER);
             log((kills ? "killing" : "stopping") + " broker " + RESTARTING_BROKER);
             if (kills) {
                 cluster.kill(RESTARTING_BROKER);
@@ -126,7 +124,14 @@ final class Soak implements AutoCloseable {
             measurements.add(Quantity.RESTART, "broker " + RESTARTING_BROKER, progress(), seconds);
             log("broker %d is ready after %.1f s".formatted(RESTARTING_BROKER, seconds));
         }
+        checkRunning(RESTARTING_BROKER);
         return null;
+    }
+
+    private void checkRunning(int broker) {
+        if (!cluster.process(broker).orElseThrow().isAlive()) {
+            throw new AssertionError("broker " + broker + " has exited by itself");
+        }
     }
 
     private void sample(Tenants tenants) throws IOException, InterruptedException {
@@ -147,9 +152,13 @@ final class Soak implements AutoCloseable {
     }
 
     private void sampleProcess(int broker, double progress) throws IOException, InterruptedException {
+        checkRunning(broker);
         // A real cluster is monitored, and monitoring has state too.
-        var _ = cluster.get(broker, "/metrics");
-        var _ = cluster.get(broker, "/api/v1/health");
+        Await.until(
+                "broker " + broker + " returns its metrics",
+                () -> cluster.get(broker, "/metrics")
+                        .filter(page -> page.statusCode() == 200)
+                        .isPresent());
 
         String source = "broker " + broker;
         ProcessProbe process = new ProcessProbe(cluster.pid(broker));

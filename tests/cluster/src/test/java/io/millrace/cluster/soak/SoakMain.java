@@ -23,16 +23,16 @@ import picocli.CommandLine;
             "See docs/dev/soak-test.md. The exit code is 1 if the run fails, and 2 for bad input."
         })
 final class SoakMain implements Callable<Integer> {
-    /** The first quarter must outlast the longest age that the cluster has, which is five minutes. */
-    private static final int JUDGED_MINUTES_MIN = 20;
+    /** The first quarter must outlast the retention time, so that the logs have their steady size. */
+    private static final int GROWTH_CHECK_MINUTES_MIN = 20;
 
     private static final int FAILURES_LISTED = 60;
 
     @CommandLine.Option(
             names = "--minutes",
             paramLabel = "N",
-            description =
-                    "The length of the run. Below " + JUDGED_MINUTES_MIN + ", growth is not checked. Default: 120.")
+            description = "The length of the run. Below " + GROWTH_CHECK_MINUTES_MIN
+                    + ", growth is not checked. Default: 120.")
     private int minutes = 120;
 
     @CommandLine.Option(
@@ -68,7 +68,7 @@ final class SoakMain implements Callable<Integer> {
                 failures.add("the run has stopped: " + e);
             }
             report(soak.measurements(), directory);
-            if (minutes >= JUDGED_MINUTES_MIN) {
+            if (minutes >= GROWTH_CHECK_MINUTES_MIN) {
                 soak.measurements().growing().forEach(line -> failures.add("keeps growing: " + line));
             }
         }
@@ -78,7 +78,9 @@ final class SoakMain implements Callable<Integer> {
             return 1;
         }
         System.out.println("VERDICT: no message was lost, and "
-                + (minutes >= JUDGED_MINUTES_MIN ? "nothing keeps growing" : "the run was too short to check growth"));
+                + (minutes >= GROWTH_CHECK_MINUTES_MIN
+                        ? "nothing keeps growing"
+                        : "the run was too short to check growth"));
         return 0;
     }
 

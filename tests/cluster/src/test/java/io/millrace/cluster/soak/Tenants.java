@@ -1,11 +1,14 @@
 package io.millrace.cluster.soak;
 
 import io.millrace.client.MillraceClient;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
 import io.millrace.cluster.Percentiles;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.soak.application.Application;
 import io.millrace.cluster.soak.application.ApplicationKind;
 import io.millrace.cluster.soak.application.Tenant;
+import io.millrace.protocol.Bytes;
 import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -21,8 +24,8 @@ import java.util.function.Consumer;
 
 /**
  * The load of the soak test. Each kind of application has a permanent tenant, whose clients and topics stay for the
- * whole run, and a sequence of temporary tenants. Every second temporary tenant uses the permanent one's topic, if its
- * kind can. Thread-safe.
+ * whole run, and a sequence of temporary tenants. Half of the temporary tenants receive only after they have sent
+ * everything. In some kinds, half of them use the topic of the permanent tenant. Thread-safe.
  */
 final class Tenants implements AutoCloseable {
     /** The time between two temporary tenants of one kind. Each sends for half of this time. */
@@ -38,6 +41,10 @@ final class Tenants implements AutoCloseable {
 
     private final ProcessCluster cluster;
     private final MillraceClient operator;
+
+    /** A producer that outlives the topics to which it writes. */
+    private final Producer greeter;
+
     private final Consumer<String> log;
     private final List<Thread> threads = new ArrayList<>();
     private final CountDownLatch stopping = new CountDownLatch(1);
@@ -45,6 +52,7 @@ final class Tenants implements AutoCloseable {
     private final List<String> violations = new CopyOnWriteArrayList<>();
     private final LongAdder finishedTenants = new LongAdder();
     private final LongAdder messages = new LongAdder();
+    private final LongAdder duplicates = new LongAdder();
     private final LongAdder errors = new LongAdder();
 
     /** The latencies of the permanent tenants since the last sample, in ms, by protocol. */
@@ -55,6 +63,7 @@ final class Tenants implements AutoCloseable {
     Tenants(ProcessCluster cluster, Consumer<String> log) {
         this.cluster = cluster;
         this.operator = cluster.client();
+        this.greeter = operator.newProducer();
         this.log = log;
     }
 
@@ -66,7 +75,7 @@ final class Tenants implements AutoCloseable {
             Tenant permanent = new Tenant(cluster, name, name, true);
             Application application = create(kind, permanent);
             Duration delay = TURNOVER.multipliedBy(threads.size() / 2).dividedBy(kinds.length);
-            addThread(name, () -> exchange(kind, permanent, application, () -> stopping.getCount() > 0));
+            addThread(name, () -> checkMessages(kind, permanent, application, () -> stopping.getCount() > 0, false));
             addThread(kind.label(), () -> runTemporaryTenants(kind, permanent, delay));
         }
         threads.forEach(Thread::start);
@@ -92,7 +101,7 @@ final class Tenants implements AutoCloseable {
             Tenant tenant = new Tenant(cluster, name, sharesTopic ? permanent.topic() : name, false);
             Application application = create(kind, tenant);
             long endNanos = System.nanoTime() + TURNOVER.dividedBy(2).toNanos();
-            exchange(kind, tenant, application, () -> System.nanoTime() < endNanos);
+            checkMessages(kind, tenant, application, () -> System.nanoTime() < endNanos, number % 4 >= 2);
             retry(tenant, () -> application.delete(operator));
             retry(tenant, () -> tenant.delete(operator));
             finishedTenants.increment();
@@ -104,6 +113,10 @@ final class Tenants implements AutoCloseable {
         retry(tenant, () -> tenant.create(operator));
         var _ = stopping.await(PROVISIONING.toMillis(), TimeUnit.MILLISECONDS);
         retry(tenant, () -> application.create(operator));
+        if (!kind.protocol.equals("SQS")) { // The name of a FIFO queue differs from that of its tenant.
+            Bytes greeting = Bytes.utf8(MessageChecker.messageOf("operator", 0, 0));
+            retry(tenant, () -> greeter.sendSync(ProducerRecord.of(tenant.topic(), Bytes.utf8("greeting"), greeting)));
+        }
         return application;
     }
 
@@ -114,15 +127,20 @@ final class Tenants implements AutoCloseable {
                 change.run();
             } catch (Exception e) {
                 reportError(tenant, e);
-                var _ = stopping.await(Exchange.RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS);
+                var _ = stopping.await(MessageChecker.RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS);
                 throw new AssertionError(e);
             }
         });
     }
 
-    private void exchange(ApplicationKind kind, Tenant tenant, Application application, BooleanSupplier isSending)
+    private void checkMessages(
+            ApplicationKind kind,
+            Tenant tenant,
+            Application application,
+            BooleanSupplier isSending,
+            boolean receivesLate)
             throws InterruptedException {
-        Exchange.Listener listener = new Exchange.Listener() {
+        MessageChecker.Listener listener = new MessageChecker.Listener() {
             @Override
             public void acknowledged(Duration latency) {
                 messages.increment();
@@ -130,7 +148,8 @@ final class Tenants implements AutoCloseable {
             }
 
             @Override
-            public void delivered(Duration latency) {
+            public void delivered(Duration latency, boolean isDuplicate) {
+                duplicates.add(isDuplicate ? 1 : 0);
                 addLatency(deliveries, kind, tenant, latency);
             }
 
@@ -144,7 +163,7 @@ final class Tenants implements AutoCloseable {
                 violate(tenant.name(), description);
             }
         };
-        new Exchange(tenant.name(), application, listener, SEND_INTERVAL, STALL_MAX).run(isSending);
+        new MessageChecker(tenant.name(), application, listener, SEND_INTERVAL, STALL_MAX).run(isSending, receivesLate);
     }
 
     private void reportError(Tenant tenant, Exception error) {
@@ -176,8 +195,8 @@ final class Tenants implements AutoCloseable {
 
     /** Returns the totals so far, as text. */
     String totals() {
-        return "%d tenants have come and gone, %d messages were acknowledged, and clients reported %d errors"
-                .formatted(finishedTenants.sum(), messages.sum(), errors.sum());
+        return "%d tenants have come and gone; %d messages, %d repeated deliveries, %d errors of clients"
+                .formatted(finishedTenants.sum(), messages.sum(), duplicates.sum(), errors.sum());
     }
 
     /** Stops sending, waits for the last messages, and returns the broken guarantees of the whole run. */

@@ -17,7 +17,7 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 /** Checks that the soak test notices a lost or changed message, with a queue in memory that has planted bugs. */
-class ExchangeTest implements Application, Exchange.Listener {
+class MessageCheckerTest implements Application, MessageChecker.Listener {
     private static final int MESSAGES = 10;
 
     @FunctionalInterface
@@ -70,8 +70,19 @@ class ExchangeTest implements Application, Exchange.Listener {
         assertThat(violations).isEmpty();
     }
 
+    @Test
+    void senderThatNeverWorksIsReported() throws InterruptedException {
+        sends.set(MESSAGES - 1);
+        bug = (_, _) -> {
+            throw new IOException("not authorized");
+        };
+        run(Await.TIMEOUT);
+
+        assertThat(violations).containsExactly("no message was acknowledged");
+    }
+
     private void run(Duration stallMax) throws InterruptedException {
-        new Exchange("alice", this, this, Duration.ZERO, stallMax).run(() -> sends.get() < MESSAGES);
+        new MessageChecker("alice", this, this, Duration.ZERO, stallMax).run(() -> sends.get() < MESSAGES, true);
     }
 
     @Override
@@ -114,7 +125,7 @@ class ExchangeTest implements Application, Exchange.Listener {
     public void acknowledged(Duration latency) {}
 
     @Override
-    public void delivered(Duration latency) {}
+    public void delivered(Duration latency, boolean isDuplicate) {}
 
     @Override
     public void failed(Exception error) {

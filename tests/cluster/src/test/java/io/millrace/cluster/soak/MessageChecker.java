@@ -10,19 +10,19 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
 /**
- * The messages of one application. It sends numbered messages at a steady rate, and checks that each acknowledged one
+ * The driver of one application. It sends numbered messages at a steady rate, and checks that each acknowledged one
  * is received unchanged. Like a supervisor, it replaces a sender or a receiver that has failed.
  */
-final class Exchange {
+final class MessageChecker {
     static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
     private static final String PADDING = "x".repeat(200);
 
-    /** The receiver of an exchange's results. It is called on several threads. */
+    /** The receiver of the results. It is called on several threads. */
     interface Listener {
         void acknowledged(Duration latency);
 
-        void delivered(Duration latency);
+        void delivered(Duration latency, boolean isDuplicate);
 
         /** Reports an exception of a client, after which the application continues. */
         void failed(Exception error);
@@ -41,13 +41,13 @@ final class Exchange {
     private volatile boolean isReceiving = true;
 
     /**
-     * Creates an exchange.
+     * Creates a checker.
      *
      * @param name identifies its messages in a topic that other tenants use too
      * @param interval the time between two sends
      * @param stallMax the longest allowed time without an acknowledgement, and the time to wait for the last messages
      */
-    Exchange(String name, Application application, Listener listener, Duration interval, Duration stallMax) {
+    MessageChecker(String name, Application application, Listener listener, Duration interval, Duration stallMax) {
         this.name = name;
         this.application = application;
         this.listener = listener;
@@ -55,11 +55,21 @@ final class Exchange {
         this.stallMax = stallMax;
     }
 
-    /** Sends while the condition holds, and returns when all messages have been received or reported as lost. */
-    void run(BooleanSupplier isSending) throws InterruptedException {
-        Thread receiver = Thread.ofPlatform().name(name + "-receiver").daemon().start(this::receive);
+    /**
+     * Sends while the condition holds, and returns when all messages have been received or reported as lost.
+     *
+     * @param receivesLate whether the receiver starts only after the last send, so that messages must survive a while
+     */
+    void run(BooleanSupplier isSending, boolean receivesLate) throws InterruptedException {
+        Thread receiver = Thread.ofPlatform().name(name + "-receiver").daemon().unstarted(this::receive);
+        if (!receivesLate) {
+            receiver.start();
+        }
+        send(isSending);
+        if (receivesLate) {
+            receiver.start();
+        }
         try {
-            send(isSending);
             Await.until(name + " has received all messages", this::missing, BitSet::isEmpty, stallMax);
         } catch (AssertionError e) {
             BitSet missing = missing();
@@ -81,7 +91,7 @@ final class Exchange {
                 while (isSending.getAsBoolean()) {
                     long sentNanos = System.nanoTime();
                     int sent = number++;
-                    sender.send(sent, String.join(" ", name, "" + sent, "" + sentNanos, PADDING));
+                    sender.send(sent, messageOf(name, sent, sentNanos));
                     checkProgressSince(acknowledgedNanos);
                     acknowledgedNanos = System.nanoTime();
                     mark(acknowledged, sent);
@@ -93,6 +103,14 @@ final class Exchange {
             }
         }
         checkProgressSince(acknowledgedNanos);
+        if (acknowledged.isEmpty()) { // Only this thread changes the set.
+            listener.violated("no message was acknowledged");
+        }
+    }
+
+    /** Returns the text of a message. A receiver ignores those of other senders. */
+    static String messageOf(String sender, int number, long sentNanos) {
+        return String.join(" ", sender, "" + number, "" + sentNanos, PADDING);
     }
 
     private void checkProgressSince(long acknowledgedNanos) {
@@ -119,8 +137,8 @@ final class Exchange {
         if (fields.length != 4 || !fields[3].equals(PADDING)) {
             listener.violated("received a message that was aborted or changed: " + message);
         } else if (fields[0].equals(name)) {
-            mark(received, Integer.parseInt(fields[1]));
-            listener.delivered(Duration.ofNanos(System.nanoTime() - Long.parseLong(fields[2])));
+            boolean isDuplicate = !mark(received, Integer.parseInt(fields[1]));
+            listener.delivered(Duration.ofNanos(System.nanoTime() - Long.parseLong(fields[2])), isDuplicate);
         }
     }
 
@@ -129,8 +147,11 @@ final class Exchange {
         LockSupport.parkNanos(RETRY_DELAY.toNanos());
     }
 
-    private synchronized void mark(BitSet messages, int number) {
+    /** Returns whether the number is new in the set. */
+    private synchronized boolean mark(BitSet messages, int number) {
+        boolean isNew = !messages.get(number);
         messages.set(number);
+        return isNew;
     }
 
     private synchronized BitSet missing() {
