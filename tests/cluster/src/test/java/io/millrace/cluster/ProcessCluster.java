@@ -57,7 +57,7 @@ public final class ProcessCluster implements AutoCloseable {
     public static final List<String> HOSTS = List.of("127.0.0.1");
 
     /** Disables the C2 compiler, which does not pay off for short-lived processes and slows their startup. */
-    private static final String FAST_STARTUP_OPTIONS = "-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m";
+    public static final String FAST_STARTUP_OPTIONS = "-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m";
 
     /** The brokers share this machine, so their heaps must not grow with it. They see as many cores as this JVM. */
     private static final String MACHINE_OPTIONS = "-XX:ErgoHeapSizeLimit=1g -XX:ActiveProcessorCount="

@@ -116,7 +116,8 @@ final class Soak implements AutoCloseable {
                 throw new AssertionError("the graceful stop of broker " + RESTARTING_BROKER + " has failed");
             }
             long startedNanos = System.nanoTime();
-            cluster.start(RESTARTING_BROKER);
+            // Compiling with C2 again after each restart would take a quarter of a machine with two cores.
+            cluster.start(RESTARTING_BROKER, ProcessCluster.FAST_STARTUP_OPTIONS);
             Await.until(
                     "broker " + RESTARTING_BROKER + " has caught up",
                     () -> cluster.page(RESTARTING_BROKER, "/ready").isPresent());

@@ -31,7 +31,7 @@ final class Tenants implements AutoCloseable {
     /** The time between two temporary tenants of one kind. Each sends for half of this time. */
     private static final Duration TURNOVER = Duration.ofSeconds(40);
 
-    private static final Duration SEND_INTERVAL = Duration.ofMillis(250);
+    private static final Duration SEND_INTERVAL = Duration.ofMillis(500);
 
     /** Longer than a session timeout or a lease, and shorter than the retention. */
     private static final Duration STALL_MAX = Duration.ofSeconds(90);
