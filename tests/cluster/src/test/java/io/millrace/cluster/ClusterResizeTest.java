@@ -12,6 +12,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Changes of the number of replicas and brokers, with three broker processes. */
 @Tag("slow")
+@Tag("full")
 class ClusterResizeTest {
     private static final int RECORDS = 400;
 

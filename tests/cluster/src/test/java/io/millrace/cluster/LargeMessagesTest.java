@@ -67,6 +67,7 @@ class LargeMessagesTest {
     }
 
     @Test
+    @Tag("full")
     void followersWithTheLimitsOfVersion3ReplicateAndServeThem(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 3, id -> id == 1 ? "" : OLD_LIMITS)) {
             startAll(cluster);

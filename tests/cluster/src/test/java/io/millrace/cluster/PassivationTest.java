@@ -156,6 +156,7 @@ class PassivationTest {
     }
 
     @Test
+    @Tag("full")
     void morePartitionsThanFitAreServedInTurns() throws Exception {
         create("crowded", 4 * ACTIVE_MAX, Map.of());
         List<Future<?>> writes = send("first");
@@ -204,6 +205,7 @@ class PassivationTest {
     }
 
     @Test
+    @Tag("full")
     void brokerWithAFullDiskNeitherLeadsNorKeepsTheOthersRunning() throws Exception {
         create("full", 40, Map.of());
         writeToAll("before");

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  * operations with the Helm chart.
  */
 @Tag("slow")
+@Tag("full")
 @Order(Integer.MAX_VALUE - 2) // long tests start early; see junit-platform.properties
 class UnattendedRestartTest {
     private static final int RECORDS = 100;
@@ -73,7 +74,6 @@ class UnattendedRestartTest {
     }
 
     @Test
-    @Tag("full")
     void brokerThatCannotCatchUpIsReportedByAllAndAnOfflinePartitionBlocksNoOther(@TempDir Path directory)
             throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
@@ -98,7 +98,6 @@ class UnattendedRestartTest {
     }
 
     @Test
-    @Tag("full")
     void severalBrokersAreDecommissionedTogetherOrNotAtAll(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster =
                 new ProcessCluster(directory, 5, id -> "millrace.cluster.metadata-voters = [1, 2, 3]")) {

@@ -18,6 +18,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Compares what a broker charges for its connections and streams with its live heap. */
 @Tag("slow")
+@Tag("full")
 @SuppressWarnings("NullAway.Init")
 class ConnectionSizeTest {
     private static final int CONNECTIONS = 400;

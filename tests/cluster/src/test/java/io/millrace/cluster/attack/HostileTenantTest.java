@@ -35,6 +35,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * runs alone also finds all limits unused.
  */
 @Tag("slow")
+@Tag("full")
 @SuppressWarnings("NullAway.Init")
 class HostileTenantTest {
     private static final String SELECTION_PROPERTY = "millrace.attacks";
@@ -63,7 +64,6 @@ class HostileTenantTest {
     }
 
     @Test
-    @Tag("full")
     @Timeout(value = 30, unit = TimeUnit.MINUTES)
     void threeBrokersServeAQuietTenantBesideAHostileOne() throws Exception {
         attackAndRecover(3, Intensity.FULL, System.getProperty(SELECTION_PROPERTY, REPLICATING_ATTACKS));
@@ -74,7 +74,6 @@ class HostileTenantTest {
      * has filled can hide that another one is not charged.
      */
     @ParameterizedTest
-    @Tag("full")
     @Timeout(value = 30, unit = TimeUnit.MINUTES)
     @ValueSource(
             strings = {

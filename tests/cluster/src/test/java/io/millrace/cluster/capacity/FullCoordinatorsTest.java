@@ -16,6 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A broker with the smallest heap whose coordinators have filled the pool of replicated state. */
 @Tag("slow")
+@Tag("full")
 @SuppressWarnings("NullAway.Init")
 class FullCoordinatorsTest {
     @TempDir
@@ -48,7 +49,6 @@ class FullCoordinatorsTest {
 
     /** It takes over a minute, because only an id that has been idle for that long is evicted. */
     @Test
-    @Tag("full")
     void evictionOfTransactionalIdsIsReported() throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 1, id -> "");
                 Server server = start(cluster);

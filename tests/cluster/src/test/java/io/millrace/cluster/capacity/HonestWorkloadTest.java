@@ -1,5 +1,6 @@
 package io.millrace.cluster.capacity;
 
+import io.millrace.testing.Scale;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -23,8 +24,9 @@ import org.junit.jupiter.params.provider.MethodSource;
 /**
  * Honest workloads that Millrace 3.0.0 refused, although Kafka serves them with the same heap.
  *
- * <p>The gate runs them at a quarter of their size, on 256 MiB. The full run has their real size, and first runs each on
- * Kafka, which shows that the workload is reasonable. {@code -Dmillrace.workloads=REGEX} selects some by name.
+ * <p>The gate runs three of them at a quarter of their size, on 256 MiB. The full run has all of them, also at their real
+ * size. It first runs those on Kafka, which shows that a workload is reasonable.
+ * {@code -Dmillrace.workloads=REGEX} selects some by name.
  */
 @Tag("slow")
 @SuppressWarnings("NullAway.Init")
@@ -84,8 +86,15 @@ class HonestWorkloadTest {
                 .filter(workload -> workload.name().matches(System.getProperty("millrace.workloads", ".*")));
     }
 
+    static Stream<Workload> workloadsOfThisTier() {
+        return workloads()
+                .filter(workload -> Scale.CURRENT.isFull()
+                        || System.getProperty("millrace.workloads") != null
+                        || workload.name().matches("connections|transactional-ids|burst"));
+    }
+
     @ParameterizedTest
-    @MethodSource("workloads")
+    @MethodSource("workloadsOfThisTier")
     void smallHeapServesAQuarterOfTheWorkload(Workload workload) throws Exception {
         run(Product.MILLRACE, workload, 1);
     }
@@ -100,6 +109,7 @@ class HonestWorkloadTest {
     }
 
     @Test
+    @Tag("full")
     void consumerOfAnExistingGroupRestartsWhenOffsetsHaveFilledTheMemory() throws Exception {
         try (Server server = Server.start(Product.MILLRACE, directory, 256, false);
                 Dimension offsets = new Dimension.Offsets(server, 500, 0)) {
@@ -130,6 +140,7 @@ class HonestWorkloadTest {
 
     /** Records of just over 2 MiB take twice their size in the heap. Kafka runs out of memory here. */
     @Test
+    @Tag("full")
     void largeRecordsFitBesideFullState() throws Exception {
         try (Server server = Server.start(Product.MILLRACE, directory, 256, false);
                 Dimension offsets = new Dimension.Offsets(server, 200, 200)) {
@@ -142,6 +153,7 @@ class HonestWorkloadTest {
     }
 
     @Test
+    @Tag("full")
     void idleConsumersBeyondTheMemoryDoNotFetchMoreOften() throws Exception {
         try (Server server = Server.start(Product.MILLRACE, directory, 256, false)) {
             AbstractRequest fetch = server.createTopic("idle", 500).idleFetch(2_000);

@@ -179,6 +179,7 @@ class DamagedFilesTest {
 
     /** Only broker 1 has seen the newer directory of broker 2. Without it, the cluster forgets the new topic. */
     @Test
+    @Tag("full")
     void replicaThatTheMetadataHasForgottenIsSetAside() throws Exception {
         copy(older, cluster.dataOf(2));
         startEmbedded(2);

@@ -113,6 +113,7 @@ class WrongDiskTest {
 
     @Test
     @Tag("slow")
+    @Tag("full")
     void snapshotsFromDifferentTimesWaitUntilOneCommandAcceptsThem() throws Exception {
         String clusterId = clusterId();
         administer("topic", "create", "single", "--assign", "0=1");

@@ -35,6 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Kafka Streams with {@code exactly_once_v2} counts words while its cluster is killed, and continues on the standby.
  */
 @Tag("slow")
+@Tag("full")
 class StreamsFailoverTest {
     private static final String SETTINGS = "millrace.cluster.bootstrap-delay = 0";
     private static final String TIMEOUT = "--timeout=" + Await.TIMEOUT.toSeconds() + "s";

@@ -413,6 +413,7 @@ class StandbyCheckpointTest {
     }
 
     @Test
+    @Tag("full")
     void promotionKeepsDefaultsAndFinishedJobsDespiteAQuotaAndAStoreOutage() throws IOException {
         setBrokerConfig(east, Map.of("retention-time", "1h", "topic.segment.ms", "7654321"));
         east.admin().createTopic("tiered", 1, 1, TIERED);
