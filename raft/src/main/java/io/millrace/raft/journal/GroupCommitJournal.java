@@ -36,9 +36,13 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
     /** The check for lost events waits this long, so that it does not slow the start of the broker. */
     private static final long CHECK_DELAY_SECONDS = 10;
 
-    /** The number of keys at which {@link #deleteAll} writes a batch. */
+    /** The number of deletions per batch in {@link #deleteAll}. */
     private static final int DELETIONS_PER_WRITE = 1_000;
 
+    /** The free space that deletions need in addition to that of other writes. */
+    private static final long DELETION_HEADROOM_BYTES = 16 << 20;
+
+    private final File directory;
     private final Serialization serialization;
     private final Executor blocking;
     private final boolean replaysOnlyLast;
@@ -67,7 +71,7 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
      * @param config the plugin's configuration section
      */
     public GroupCommitJournal(Config config) {
-        File directory = new File(config.getString("dir"));
+        this.directory = new File(config.getString("dir"));
         this.replaysOnlyLast = config.getBoolean("replay-only-last");
         this.serialization = SerializationExtension.get(context().system());
         this.blocking = context().system().dispatchers().lookup(config.getString("blocking-dispatcher"));
@@ -152,8 +156,8 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
     }
 
     /**
-     * Deletes every trace of the selected persistence ids, whose actors must never run again. It bypasses the group
-     * commit, in which one write that finds the disk full would fail all later ones. Blocks.
+     * Deletes every trace of the selected persistence ids, whose actors must never run again. Blocks, so it must not
+     * run on the journal's own threads.
      */
     private void deleteAll(Predicate<String> isSelected) {
         List<byte[]> keys = new ArrayList<>();
@@ -164,7 +168,10 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
             }
             id = firstIdFrom(key.end());
             if (keys.size() >= DELETIONS_PER_WRITE || (id.isEmpty() && !keys.isEmpty())) {
-                db.join().write(batch -> keys.forEach(batch::delete));
+                if (directory.getUsableSpace() < JournalFreeSpace.BYTES_MIN + DELETION_HEADROOM_BYTES) {
+                    return; // A write that finds the disk full fails all later ones, and this one can wait.
+                }
+                commits.write(batch -> keys.forEach(batch::delete)).toCompletableFuture().join();
                 keys.clear();
             }
         }

@@ -66,8 +66,8 @@ public final class JournalListener extends Setup {
     }
 
     /**
-     * Deletes all events of the selected persistence ids, except of those that the replica table still has. Their
-     * replicas may be running, because a row is removed only with the replica's files. Blocks.
+     * Deletes all events of the selected persistence ids. It skips an id that still has a row in the replica table,
+     * because that replica has not been deleted yet, and may be running. Blocks.
      */
     public void deleteEvents(Predicate<String> isObsolete) {
         deletion.accept(id ->

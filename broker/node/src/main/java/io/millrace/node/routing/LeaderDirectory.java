@@ -54,8 +54,8 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     public record Subscribe(ActorRef<LeaderChanged> subscriber) implements Command {}
 
     /**
-     * Removes the entries of all deleted topics, and not only of the latest. A broker that applies a deletion later than
-     * this one can still send a claim for the topic, which the next removal then finds.
+     * Removes the entries of every topic that was ever deleted. A broker that applies a deletion later than this one
+     * can still send a claim for that topic, which the next removal then finds.
      */
     public record RemoveTopics(LongPredicate isDeleted) implements Command {}
 

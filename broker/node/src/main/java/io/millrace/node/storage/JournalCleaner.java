@@ -39,7 +39,7 @@ public record JournalCleaner(Path snapshots, Consumer<Predicate<String>> journal
         Predicate<String> isObsolete = persistenceId -> belongsTo(isDeleted, persistenceId);
         try {
             journal.accept(isObsolete);
-        } catch (RuntimeException e) { // The disk may be full, or the broker may be stopping.
+        } catch (RuntimeException e) { // The disk may have failed, or the broker may be stopping.
             LOG.warn("Cannot delete the journal's events of deleted topics, and will try again: {}", e.toString());
         }
         File[] files = snapshots.toFile().listFiles();

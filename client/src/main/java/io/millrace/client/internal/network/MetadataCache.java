@@ -25,10 +25,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * The client's cache of brokers and partition leaders. It is filled from metadata responses and from the leader hints
  * of other brokers. At most one metadata request per topic is in flight. A topic is refreshed after a failure and when
- * its entry expires. A topic that is no longer used is evicted, because a client may outlive any number of topics.
+ * its entry expires. An entry that is not refreshed is evicted, because a client may outlive any number of topics.
  */
 public final class MetadataCache {
-    /** How long an unused topic stays at least. The value is that of Kafka's {@code metadata.max.idle.ms}. */
+    /** The age at which an entry can be evicted. The value is that of Kafka's {@code metadata.max.idle.ms}. */
     static final Duration IDLE_TIME = Duration.ofMinutes(5);
 
     private final List<HostPort> bootstrap;
@@ -37,9 +37,6 @@ public final class MetadataCache {
     private final Function<String, CompletableFuture<GetMetadataResponse>> fetchMetadata;
     private final ConcurrentMap<String, CompletableFuture<TopicView>> inFlight = new ConcurrentHashMap<>();
     private volatile ClusterView view = ClusterView.EMPTY;
-
-    /** The cached topics that have routed a request since the last eviction. A consumer never refreshes its topic. */
-    private final Set<String> routed = ConcurrentHashMap.newKeySet();
 
     /** Guarded by {@code this}. */
     private long evictedAtNanos;
@@ -121,25 +118,17 @@ public final class MetadataCache {
     }
 
     Optional<HostPort> leaderAddress(String topic, int partition) {
-        return routingView(topic).leaderAddress(topic, partition);
+        return view.leaderAddress(topic, partition);
     }
 
     /** Returns the addresses of the partition's known followers. */
     List<HostPort> followerAddresses(String topic, int partition) {
-        return routingView(topic).followerAddresses(topic, partition);
+        return view.followerAddresses(topic, partition);
     }
 
     /** Returns the addresses of the partition's known replicas in the given rack. */
     List<HostPort> replicaAddressesIn(String rack, String topic, int partition) {
-        return routingView(topic).replicaAddressesIn(rack, topic, partition);
-    }
-
-    private ClusterView routingView(String topic) {
-        ClusterView current = view;
-        if (!routed.contains(topic) && current.topics().containsKey(topic)) {
-            routed.add(topic);
-        }
-        return current;
+        return view.replicaAddressesIn(rack, topic, partition);
     }
 
     /**
@@ -166,6 +155,13 @@ public final class MetadataCache {
                     : v);
         }
         refreshInBackground(topic);
+    }
+
+    /** Looks up a topic whose entry is missing or was evicted. Other brokers would otherwise forward all its fetches. */
+    void onFetched(String topic) {
+        if (cached(topic) == null) {
+            refreshInBackground(topic);
+        }
     }
 
     /** Records the leader that a broker reported. */
@@ -195,10 +191,7 @@ public final class MetadataCache {
         }
         evictedAtNanos = nowNanos;
         Map<String, TopicView> topics = new HashMap<>(current.topics());
-        topics.entrySet()
-                .removeIf(topic -> !routed.contains(topic.getKey())
-                        && nowNanos - topic.getValue().updatedAtNanos() >= IDLE_TIME.toNanos());
-        routed.clear();
+        topics.values().removeIf(topic -> nowNanos - topic.updatedAtNanos() >= IDLE_TIME.toNanos());
         return new ClusterView(current.brokers(), current.racks(), topics);
     }
 

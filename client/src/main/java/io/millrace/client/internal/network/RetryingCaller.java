@@ -1,5 +1,6 @@
 package io.millrace.client.internal.network;
 
+import io.millrace.protocol.v1.FetchRequest;
 import io.grpc.MethodDescriptor;
 import io.millrace.client.common.CallOptions;
 import io.millrace.client.common.ErrorCode;
@@ -352,7 +353,7 @@ public final class RetryingCaller implements AutoCloseable {
                         if (message instanceof SessionStream<?, ?> session) {
                             monitor.watch(address, request.idempotent(), session.ended());
                         }
-                        updateLeader(message);
+                        updateMetadata(message);
                         result.complete(new Reply<>(message, failures, anyOutcomeUnknown));
                     }),
                     failure -> runOrFail(() -> onAttemptFailed(address, failure)));
@@ -395,9 +396,12 @@ public final class RetryingCaller implements AutoCloseable {
             }
         }
 
-        private void updateLeader(Object response) {
+        private void updateMetadata(Object response) {
             if (request.route() instanceof Route.Leader route) {
                 leaderOf(response).ifPresent(broker -> metadata.updateLeader(route.topic(), route.partition(), broker));
+            }
+            if (request.message() instanceof FetchRequest fetch) {
+                metadata.onFetched(fetch.getTopic());
             }
         }
 

@@ -53,7 +53,7 @@ import org.slf4j.LoggerFactory;
 public final class DefaultProducer implements Producer {
     private static final Logger LOG = LoggerFactory.getLogger(DefaultProducer.class);
 
-    /** How long the state of a topic is kept at least after its last record. */
+    /** The minimum time for which the state of a topic is kept after its last record. */
     private static final Duration TOPIC_IDLE_TIME = Duration.ofMinutes(5);
 
     private final ProducerSettings settings;
@@ -415,7 +415,7 @@ public final class DefaultProducer implements Producer {
         }
     }
 
-    /** A topic can be retired while a sender waits for metadata or buffer space. */
+    /** Returns the topic's current accumulators. Those from before a wait for metadata or buffer space may be retired. */
     private TopicAccumulator afterWait(String topic, TopicAccumulator before) {
         return before.tryUse() ? before : topicAccumulator(topic);
     }

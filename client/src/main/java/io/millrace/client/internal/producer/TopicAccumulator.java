@@ -53,17 +53,19 @@ final class TopicAccumulator {
         this.batchBytesMax = batchBytesMax;
     }
 
-    /** Announces a record. Returns false if this instance is retired, and must not get it. */
+    /** Marks the topic as used. Returns false if this instance is retired, and must not get another record. */
     boolean tryUse() {
         return use.get() == Use.RECENT
                 || use.updateAndGet(before -> before == Use.RETIRED ? before : Use.RECENT) == Use.RECENT;
     }
 
-    /** Retires this instance if no record has been announced since the previous call, and none is pending. */
+    /** Retires this instance if the topic was not used since the previous call, and had no pending record then. */
     boolean retireIfIdle() {
-        return !use.compareAndSet(Use.RECENT, Use.IDLE)
-                && all().stream().allMatch(PartitionAccumulator::isDone)
-                && use.compareAndSet(Use.IDLE, Use.RETIRED);
+        if (!all().stream().allMatch(PartitionAccumulator::isDone)) {
+            use.set(Use.RECENT); // A batch that times out may still arrive. Only the same producer id can fence it.
+            return false;
+        }
+        return !use.compareAndSet(Use.RECENT, Use.IDLE) && use.compareAndSet(Use.IDLE, Use.RETIRED);
     }
 
     TopicCreationWait creationWait() {

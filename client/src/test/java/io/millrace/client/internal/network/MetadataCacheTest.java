@@ -18,20 +18,25 @@ class MetadataCacheTest {
     private final List<CompletableFuture<GetMetadataResponse>> requests = new ArrayList<>();
 
     @Test
-    void onlyUnusedTopicsAreEvicted() {
+    void oldEntriesAreEvictedAndAFetchLooksItsTopicUpAgain() {
         try (TestTimers timers = new TestTimers()) {
-            MetadataCache cache =
-                    new MetadataCache(List.of(), Duration.ofSeconds(10), timers, _ -> new CompletableFuture<>());
-            cache.merge(Topic.newBuilder().setName("consumed").build());
+            MetadataCache cache = new MetadataCache(
+                    List.of(),
+                    Duration.ofSeconds(10),
+                    timers,
+                    topic -> CompletableFuture.completedFuture(GetMetadataResponse.newBuilder()
+                            .addTopics(Topic.newBuilder().setName(topic))
+                            .build()));
             for (int minute = 0; minute < 60; minute++) {
                 timers.advance(Duration.ofMinutes(1));
-                var _ = cache.leaderAddress("consumed", 0);
                 cache.merge(Topic.newBuilder().setName("reply-" + minute).build());
             }
-
-            assertThat(cache.cached("consumed")).isNotNull();
             assertThat(cache.cached("reply-55")).isNotNull();
             assertThat(cache.cached("reply-49")).isNull();
+
+            cache.onFetched("reply-49");
+
+            assertThat(cache.cached("reply-49")).isNotNull();
         }
     }
 
