@@ -94,9 +94,20 @@ public final class FairQueue<T> {
         } else if (account.running == 0) {
             active.remove(account.tenant);
             idleVirtualNanos.put(account.tenant, account.virtualNanos);
-            if (idleVirtualNanos.size() > IDLE_TENANTS_MAX) {
-                idleVirtualNanos.remove(idleVirtualNanos.keySet().iterator().next());
-            }
+            forgetIdleTenants();
         }
+    }
+
+    /** Once the virtual time has caught up with an idle tenant, that tenant is treated like a new one anyway. */
+    private void forgetIdleTenants() {
+        Iterator<Long> oldest = idleVirtualNanos.values().iterator();
+        while (oldest.hasNext() && (oldest.next() <= virtualNanos || idleVirtualNanos.size() > IDLE_TENANTS_MAX)) {
+            oldest.remove();
+        }
+    }
+
+    /** Returns the number of idle tenants that are remembered. */
+    int idleTenants() {
+        return idleVirtualNanos.size();
     }
 }

@@ -31,6 +31,19 @@ class FairQueueTest {
     }
 
     @Test
+    void tenantsThatHaveGoneAreForgotten() {
+        FairQueue<Integer> queue = new FairQueue<>(1);
+        for (int i = 0; i < 1_000; i++) {
+            for (Tenant tenant : List.of(BOB, new Tenant("temporary-" + i))) {
+                queue.add(tenant, i);
+                queue.finish(Objects.requireNonNull(queue.start()), 10);
+            }
+        }
+
+        assertThat(queue.idleTenants()).isBetween(1, 3);
+    }
+
+    @Test
     void busyTenantsGetEqualTimeAndKeepTheirOrder() {
         FairQueue<Integer> queue = new FairQueue<>(1);
         for (int i = 0; i < 2_000; i++) {

@@ -28,6 +28,9 @@ final class SessionCache {
     /** Least recently used first. */
     private final Map<String, Session> sessions = new LinkedHashMap<>(16, 0.75f, true);
 
+    /** The size at which invalid sessions are removed. Doubling it keeps the average cost of an insertion constant. */
+    private int sweepSize = 1;
+
     SessionCache() {
         try {
             mac = Mac.getInstance(ALGORITHM);
@@ -50,10 +53,18 @@ final class SessionCache {
     }
 
     synchronized Session put(String key, Session session) {
+        if (sessions.size() >= sweepSize) { // The sessions of deleted users and expired tokens are never looked up.
+            sessions.values().removeIf(cached -> !cached.isValid());
+            sweepSize = 2 * sessions.size() + 1;
+        }
         sessions.put(key, session);
         if (sessions.size() > ENTRIES_MAX) {
             sessions.remove(sessions.keySet().iterator().next());
         }
         return session;
+    }
+
+    synchronized int size() {
+        return sessions.size();
     }
 }
