@@ -171,7 +171,9 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
                 if (directory.getUsableSpace() < JournalFreeSpace.BYTES_MIN + DELETION_HEADROOM_BYTES) {
                     return; // A write that finds the disk full fails all later ones, and this one can wait.
                 }
-                commits.write(batch -> keys.forEach(batch::delete)).toCompletableFuture().join();
+                commits.write(batch -> keys.forEach(batch::delete))
+                        .toCompletableFuture()
+                        .join();
                 keys.clear();
             }
         }

@@ -1,6 +1,5 @@
 package io.millrace.client.internal.network;
 
-import io.millrace.protocol.v1.FetchRequest;
 import io.grpc.MethodDescriptor;
 import io.millrace.client.common.CallOptions;
 import io.millrace.client.common.ErrorCode;
@@ -13,6 +12,7 @@ import io.millrace.protocol.v1.AlterTopicResponse;
 import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.CreateTopicResponse;
 import io.millrace.protocol.v1.DeleteTopicRequest;
+import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.GetMetadataRequest;
 import io.millrace.protocol.v1.GetMetadataResponse;

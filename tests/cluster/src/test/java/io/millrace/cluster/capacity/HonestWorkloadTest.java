@@ -1,10 +1,10 @@
 package io.millrace.cluster.capacity;
 
-import io.millrace.testing.Scale;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.cluster.capacity.Server.Product;
+import io.millrace.testing.Scale;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;

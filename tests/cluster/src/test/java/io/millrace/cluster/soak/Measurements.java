@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 
 /**
  * All series of a run. Besides the quantities of the chart, it has the number of live objects of each class, which shows
@@ -14,6 +15,25 @@ import java.util.TreeMap;
 final class Measurements {
     /** The rise per quarter in the objects of one class that counts as noise. */
     private static final int OBJECTS_TOLERANCE = 20;
+
+    /**
+     * The classes whose objects are not counted, because caches with a fixed limit hold them and fill slowly. Their
+     * memory still counts in the live heap. Add a class only after a heap dump has shown which cache holds it.
+     */
+    private static final Pattern CACHED_CLASSES = Pattern.compile(String.join(
+            "|",
+            // Any cache consists of arrays, collections, numbers and strings.
+            "(\\[|java\\.(util|lang)\\.|scala\\.).*",
+            // Akka's caches of resolved references have 1,024 entries for each thread.
+            "akka\\.actor\\.(ChildActorPath|LocalActorRef|FunctionRef.*)",
+            // HighWatermarkCache has 10,000 entries.
+            ".*\\.PartitionKey",
+            // TopicSettingsCache has 256 slots.
+            ".*\\.(TopicSettingsCache\\$Parsed|TopicSettings|SettingValues)",
+            // TrafficHistory covers an hour.
+            ".*\\.(TrafficHistory\\$Stored|TrafficSample|TrafficRates|StatusExchange\\$GroupLag)",
+            // A scheduler remembers up to 20,000 finished messages, and requests for an hour.
+            ".*\\.StoredSchedulerRecord\\$(IndexEntry|Request)"));
 
     private final Map<Quantity, Map<String, Series>> quantities = new EnumMap<>(Quantity.class);
     /** The series of each class, by process. */
@@ -36,7 +56,7 @@ final class Measurements {
     synchronized void addObjects(String source, double progress, Map<String, Long> counts) {
         Map<String, Series> classes = objects.computeIfAbsent(source, _ -> new TreeMap<>());
         counts.forEach((type, count) -> {
-            if (count > OBJECTS_TOLERANCE) {
+            if (count > OBJECTS_TOLERANCE && !CACHED_CLASSES.matcher(type).matches()) {
                 classes.computeIfAbsent(type, _ -> new Series());
             }
         });

@@ -6,6 +6,7 @@ import io.millrace.cluster.soak.application.Application.Sender;
 import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.BitSet;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
@@ -44,7 +45,7 @@ final class MessageChecker {
      * Creates a checker.
      *
      * @param name identifies its messages in a topic that other tenants use too
-     * @param interval the time between two sends
+     * @param interval the mean time between two sends
      * @param stallMax the longest allowed time without an acknowledgement, and the time to wait for the last messages
      */
     MessageChecker(String name, Application application, Listener listener, Duration interval, Duration stallMax) {
@@ -96,7 +97,10 @@ final class MessageChecker {
                     acknowledgedNanos = System.nanoTime();
                     mark(acknowledged, sent);
                     listener.acknowledged(Duration.ofNanos(acknowledgedNanos - sentNanos));
-                    LockSupport.parkNanos(sentNanos + interval.toNanos() - acknowledgedNanos);
+                    // Without the jitter, all applications would send at the same moment after a pause of the brokers.
+                    long intervalNanos = (long)
+                            (interval.toNanos() * ThreadLocalRandom.current().nextDouble(0.5, 1.5));
+                    LockSupport.parkNanos(sentNanos + intervalNanos - acknowledgedNanos);
                 }
             } catch (Exception e) {
                 recoverFrom(e);

@@ -74,9 +74,9 @@ final class Tenants implements AutoCloseable {
             String name = kind.label() + "_permanent";
             Tenant permanent = new Tenant(cluster, name, name, true);
             Application application = create(kind, permanent);
-            Duration delay = TURNOVER.multipliedBy(threads.size() / 2).dividedBy(kinds.length);
+            Duration firstTenant = TURNOVER.multipliedBy(threads.size() / 2).dividedBy(kinds.length);
             addThread(name, () -> checkMessages(kind, permanent, application, () -> stopping.getCount() > 0, false));
-            addThread(kind.label(), () -> runTemporaryTenants(kind, permanent, delay));
+            addThread(kind.label(), () -> runTemporaryTenants(kind, permanent, firstTenant));
         }
         threads.forEach(Thread::start);
     }
