@@ -7,10 +7,12 @@ import com.google.protobuf.ByteString;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.StreamObserver;
 import io.millrace.broker.TestBroker;
+import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.CreateTopicRequest;
+import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.ListOffsetsRequest;
 import io.millrace.protocol.v1.ListOffsetsResponse;
@@ -26,6 +28,10 @@ import io.millrace.protocol.v1.Records;
 import io.millrace.protocol.v1.Settlement;
 import io.millrace.testing.Await;
 import java.io.File;
+import java.io.IOException;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -41,6 +47,37 @@ import org.junit.jupiter.api.io.TempDir;
 class RetentionInBrokerTest {
     private static final int RECORDS = 20;
     private static final int RECORD_BYTES = 50_000;
+
+    /** A replica writes a snapshot only after 100 events, so this test creates the files itself. */
+    @Test
+    void snapshotsOfADeletedTopicAreRemoved(@TempDir Path directory) throws Exception {
+        try (TestBroker broker = TestBroker.start(directory, Map.of("millrace.cleanup-interval", "1 s"))) {
+            AdminServiceGrpc.AdminServiceBlockingStub admin = AdminServiceGrpc.newBlockingStub(broker.channel());
+            Path kept = createTopicWithSnapshot(admin, directory, "kept");
+            Path deleted = createTopicWithSnapshot(admin, directory, "deleted");
+
+            var _ = admin.deleteTopic(
+                    DeleteTopicRequest.newBuilder().setName("deleted").build());
+
+            Await.until("the snapshot is removed", () -> !Files.exists(deleted));
+            assertThat(kept).exists();
+        }
+    }
+
+    private static Path createTopicWithSnapshot(
+            AdminServiceGrpc.AdminServiceBlockingStub admin, Path directory, String topic) throws IOException {
+        long id = admin.createTopic(CreateTopicRequest.newBuilder()
+                        .setName(topic)
+                        .setPartitions(1)
+                        .setReplicationFactor(1)
+                        .build())
+                .getTopic()
+                .getId();
+        String persistenceId =
+                URLEncoder.encode(new ReplicaId(topic, id, 0, 1).persistenceId(), StandardCharsets.UTF_8);
+        Path snapshots = Files.createDirectories(directory.resolve("snapshots"));
+        return Files.createFile(snapshots.resolve("snapshot-" + persistenceId + "-100-1"));
+    }
 
     @Test
     void topicRetentionOverridesBrokerDefault(@TempDir Path directory) throws Exception {

@@ -84,6 +84,9 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     /** Akka's timers are late by up to two ticks, so a timer of the JDK waits for this last part of a deadline. */
     private static final long PRECISE_WAIT_MILLIS = 40;
 
+    /** Akka's scheduler refuses delays of years. After an early timer, the deadline is scheduled again. */
+    private static final long TIMER_MILLIS_MAX = Duration.ofDays(1).toMillis();
+
     private record PartitionResponse(PartitionReply reply) implements ReplicaMessage {}
 
     private record MetadataChanged(MetadataView.State state) implements ReplicaMessage {}
@@ -477,7 +480,10 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
             long delayMillis = Math.max(1, next - nowMillis());
             DeadlineDue due = new DeadlineDue(next);
             if (delayMillis > PRECISE_WAIT_MILLIS) {
-                timers.startSingleTimer(DeadlineDue.class, due, Duration.ofMillis(delayMillis - PRECISE_WAIT_MILLIS));
+                timers.startSingleTimer(
+                        DeadlineDue.class,
+                        due,
+                        Duration.ofMillis(Math.min(delayMillis - PRECISE_WAIT_MILLIS, TIMER_MILLIS_MAX)));
             } else {
                 ActorRef<ReplicaMessage> self = getContext().getSelf();
                 CompletableFuture.delayedExecutor(delayMillis, TimeUnit.MILLISECONDS, Runnable::run)

@@ -404,6 +404,21 @@ class CoordinatorActorTest {
         expectResponse(b, "fallback");
     }
 
+    /** A transactional id can expire after ten years, but Akka's real scheduler throws for a delay of 498 days. */
+    @Test
+    void timerForADistantDeadlineFiresWithinADay() {
+        start();
+        String deadline = Long.toString(Duration.ofDays(3_650).toMillis());
+        long put = put("deadline", deadline);
+        commit(expectWrite());
+        expectResponse(put, "");
+        expectResponse(send(Verb.GET.of("deadline")), deadline);
+
+        advance(Duration.ofDays(1).toMillis());
+
+        expectResponse(send(Verb.GET.of("deadline")), "");
+    }
+
     /** A transaction's commit waits like this. DiskFull would mean that it had no effect. */
     @Test
     void deferredCommandThatTookEffectIsNotRejectedWithALaterWrite() {

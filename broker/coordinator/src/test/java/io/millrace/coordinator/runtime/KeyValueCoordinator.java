@@ -222,13 +222,16 @@ final class KeyValueCoordinator
             return Stream.of(key);
         }
 
+        /** The value of the key {@code deadline} is the next deadline. The timer removes that key, even if early. */
         @Override
         public OptionalLong nextDeadlineMillis() {
-            return OptionalLong.empty();
+            String deadline = values.get("deadline");
+            return deadline == null ? OptionalLong.empty() : OptionalLong.of(Long.parseLong(deadline));
         }
 
         @Override
         public StateChange<Pair, StringValue> expire(long nowMillis) {
+            values.remove("deadline");
             return StateChange.none();
         }
 
