@@ -157,7 +157,9 @@ public final class MetadataCache {
         refreshInBackground(topic);
     }
 
-    /** Looks up a topic whose entry is missing or was evicted. Other brokers would otherwise forward all its fetches. */
+    /**
+     * Looks up a topic whose entry is missing or was evicted. Other brokers would otherwise forward all its fetches.
+     */
     void onFetched(String topic) {
         if (cached(topic) == null) {
             refreshInBackground(topic);

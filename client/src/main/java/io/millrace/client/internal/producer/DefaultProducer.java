@@ -399,11 +399,12 @@ public final class DefaultProducer implements Producer {
     }
 
     /**
-     * Drops the state of idle topics, because a producer may outlive any number of them. It needs no timer, because only
-     * a new topic makes that state grow.
+     * Drops the state of idle topics, because a producer may outlive any number of them. It needs no timer, because
+     * only a new topic makes that state grow.
      *
      * <p>A topic that returns starts again at sequence number 0. With its former producer id, the leader would drop
-     * those batches as duplicates, so later topics get a new id. A transaction cannot change its id, and keeps all topics.
+     * those batches as duplicates, so later topics get a new id. A transaction cannot change its id, and keeps all
+     * topics.
      */
     private void retireIdleTopics() {
         long nowNanos = timers.nanoTime();
@@ -415,7 +416,9 @@ public final class DefaultProducer implements Producer {
         }
     }
 
-    /** Returns the topic's current accumulators. Those from before a wait for metadata or buffer space may be retired. */
+    /**
+     * Returns the topic's current accumulators. Those from before a wait for metadata or buffer space may be retired.
+     */
     private TopicAccumulator afterWait(String topic, TopicAccumulator before) {
         return before.tryUse() ? before : topicAccumulator(topic);
     }

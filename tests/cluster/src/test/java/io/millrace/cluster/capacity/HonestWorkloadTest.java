@@ -24,8 +24,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 /**
  * Honest workloads that Millrace 3.0.0 refused, although Kafka serves them with the same heap.
  *
- * <p>The gate runs three of them at a quarter of their size, on 256 MiB. The full run has all of them, also at their real
- * size. It first runs those on Kafka, which shows that a workload is reasonable.
+ * <p>The gate runs three of them at a quarter of their size, on 256 MiB. The full run has all of them, also at their
+ * real size. It first runs those on Kafka, which shows that a workload is reasonable.
  * {@code -Dmillrace.workloads=REGEX} selects some by name.
  */
 @Tag("slow")

@@ -9,8 +9,8 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 
 /**
- * All series of a run. Besides the quantities of the chart, it has the number of live objects of each class, which shows
- * a leak that is too small to show in the heap. Thread-safe.
+ * All series of a run. Besides the quantities of the chart, it has the number of live objects of each class, which
+ * shows a leak that is too small to show in the heap. Thread-safe.
  */
 final class Measurements {
     /** The rise per quarter in the objects of one class that counts as noise. */
@@ -52,7 +52,9 @@ final class Measurements {
                 .add(progress, value);
     }
 
-    /** Adds the live objects of a process, by class. A class gets a series when it first has enough of them to matter. */
+    /**
+     * Adds the live objects of a process, by class. A class gets a series when it first has enough of them to matter.
+     */
     synchronized void addObjects(String source, double progress, Map<String, Long> counts) {
         Map<String, Series> classes = objects.computeIfAbsent(source, _ -> new TreeMap<>());
         counts.forEach((type, count) -> {

@@ -8,8 +8,8 @@ import java.util.List;
  * The samples of one quantity during a run, and the rule that decides whether it keeps growing. Not thread-safe.
  *
  * <p>The run has four quarters, of which the first is the warm-up. A quarter has <em>risen</em> if 75% of its
- * samples exceed the median of the quarter before it by more than the tolerance. A quantity keeps growing if both of the
- * last two quarters have risen. A single step, a spike and a sawtooth therefore pass.
+ * samples exceed the median of the quarter before it by more than the tolerance. A quantity keeps growing if both of
+ * the last two quarters have risen. A single step, a spike and a sawtooth therefore pass.
  */
 final class Series {
     static final int QUARTERS = 4;

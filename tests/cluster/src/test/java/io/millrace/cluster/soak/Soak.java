@@ -48,14 +48,9 @@ final class Soak implements AutoCloseable {
             }
             """;
 
-    /** With this, the coordinators keep a few hundred bytes of each tenant that has gone. */
-    private static final String PLANTED_LEAK = """
-            millrace.groups.offsets-retention = 3650 days
-            millrace.transactions.id-expiration = 3650 days
-            """;
-
     private final Path directory;
     private final Duration length;
+    private final boolean plantsLeak;
     private final ProcessCluster cluster;
     private final Measurements measurements = new Measurements();
     private final CountDownLatch ended = new CountDownLatch(1);
@@ -65,7 +60,8 @@ final class Soak implements AutoCloseable {
     Soak(Path directory, Duration length, boolean plantsLeak) throws IOException {
         this.directory = directory;
         this.length = length;
-        this.cluster = ProcessCluster.secure(directory, 3, _ -> SETTINGS + (plantsLeak ? PLANTED_LEAK : ""));
+        this.plantsLeak = plantsLeak;
+        this.cluster = ProcessCluster.secure(directory, 3, _ -> SETTINGS);
         cluster.useOptimizingCompiler();
         cluster.addJavaOptions(JAVA_OPTIONS);
     }
@@ -79,7 +75,7 @@ final class Soak implements AutoCloseable {
         log("starting 3 brokers, with data and logs in " + directory);
         cluster.startAll();
         List<String> failures = new ArrayList<>();
-        try (Tenants tenants = new Tenants(cluster, this::log)) {
+        try (Tenants tenants = new Tenants(cluster, plantsLeak, this::log)) {
             tenants.start();
             startNanos = System.nanoTime();
             FutureTask<Void> restarts = new FutureTask<>(this::restartNowAndThen);

@@ -37,7 +37,7 @@ final class SoakMain implements Callable<Integer> {
 
     @CommandLine.Option(
             names = "--plant-leak",
-            description = "Never expire groups and transactional ids. The run should then fail.")
+            description = "Never delete users and their ACL rules. The run should then fail.")
     private boolean plantsLeak;
 
     @CommandLine.Option(
@@ -69,7 +69,12 @@ final class SoakMain implements Callable<Integer> {
             }
             report(soak.measurements(), directory);
             if (minutes >= GROWTH_CHECK_MINUTES_MIN) {
-                soak.measurements().growing().forEach(line -> failures.add("keeps growing: " + line));
+                // Growth comes first, because a broker may have logged more errors than are listed.
+                failures.addAll(
+                        0,
+                        soak.measurements().growing().stream()
+                                .map(line -> "keeps growing: " + line)
+                                .toList());
             }
         }
         failures.stream().limit(FAILURES_LISTED).forEach(System.out::println);

@@ -40,6 +40,7 @@ final class Tenants implements AutoCloseable {
     private static final Duration PROVISIONING = Duration.ofSeconds(1);
 
     private final ProcessCluster cluster;
+    private final boolean plantsLeak;
     private final MillraceClient operator;
 
     /** A producer that outlives the topics to which it writes. */
@@ -60,7 +61,9 @@ final class Tenants implements AutoCloseable {
 
     private final Map<String, List<Double>> deliveries = new TreeMap<>();
 
-    Tenants(ProcessCluster cluster, Consumer<String> log) {
+    /** @param plantsLeak whether users stay after their applications have gone, as if the brokers ignored deletions */
+    Tenants(ProcessCluster cluster, boolean plantsLeak, Consumer<String> log) {
+        this.plantsLeak = plantsLeak;
         this.cluster = cluster;
         this.operator = cluster.client();
         this.greeter = operator.newProducer();
@@ -103,7 +106,9 @@ final class Tenants implements AutoCloseable {
             long endNanos = System.nanoTime() + TURNOVER.dividedBy(2).toNanos();
             checkMessages(kind, tenant, application, () -> System.nanoTime() < endNanos, number % 4 >= 2);
             retry(tenant, () -> application.delete(operator));
-            retry(tenant, () -> tenant.delete(operator));
+            if (!plantsLeak) {
+                retry(tenant, () -> tenant.delete(operator));
+            }
             finishedTenants.increment();
         }
     }

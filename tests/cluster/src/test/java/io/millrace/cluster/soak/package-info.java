@@ -1,6 +1,6 @@
 /**
- * The soak test, {@code bin/chaos --soak}: one cluster runs for hours under a steady load, and nothing may keep growing.
- * See docs/dev/soak-test.md.
+ * The soak test, {@code bin/chaos --soak}: one cluster runs for hours under a steady load, and nothing may keep
+ * growing. See docs/dev/soak-test.md.
  *
  * <pre>
  * Soak            runs the cluster, restarts one broker now and then, and gives the verdict

@@ -238,8 +238,8 @@ abstract class KafkaApplication implements Application {
         }
 
         /**
-         * Only the permanent tenant commits its offsets in transactions, because a group coordinator remembers each such
-         * producer for a day, whatever the settings are.
+         * Only the permanent tenant commits its offsets in transactions, because a group coordinator remembers each
+         * such producer for a day, whatever the settings are.
          */
         @Override
         public Receiver openReceiver() {

@@ -1,4 +1,6 @@
-/** The applications of the soak test. They use Millrace's, Kafka's and Amazon's clients, with their default settings. */
+/**
+ * The applications of the soak test. They use Millrace's, Kafka's and Amazon's clients, with their default settings.
+ */
 @NullMarked
 package io.millrace.cluster.soak.application;
 
