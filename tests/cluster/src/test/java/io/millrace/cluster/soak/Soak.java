@@ -161,8 +161,8 @@ final class Soak implements AutoCloseable {
         ProcessProbe process = new ProcessProbe(cluster.pid(broker));
         measurements.add(
                 Quantity.NATIVE_MEMORY, source, progress, process.anonymousBytes() / MEBIBYTE - HEAP_MEBIBYTES);
-        measurements.add(Quantity.THREADS, source, progress, process.threads());
-        measurements.add(Quantity.OPEN_FILES, source, progress, process.openFiles());
+        measurements.add(Quantity.THREADS, source, progress, (double) process.threads());
+        measurements.add(Quantity.OPEN_FILES, source, progress, (double) process.openFiles());
         ProcessProbe.LiveHeap heap = process.liveHeap(histogramOf("broker-" + broker, progress));
         measurements.add(Quantity.LIVE_HEAP, source, progress, heap.bytes() / MEBIBYTE);
         measurements.addObjects(source, progress, heap.objects());
