@@ -82,7 +82,6 @@ import io.millrace.requests.metrics.RequestMeters;
 import io.millrace.requests.tracing.OpenTelemetryWriteTracer;
 import java.nio.file.Path;
 import java.time.Clock;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -330,10 +329,7 @@ final class NodeWiring {
                 cleaner.clean(metadata.current().deletedTopicIds());
             }
         });
-        Duration interval = settings.cleanupInterval();
-        system.scheduler()
-                .scheduleWithFixedDelay(
-                        interval, interval, task, system.dispatchers().lookup(logDispatcher()));
+        task.start(system.classicSystem(), system.dispatchers().lookup(logDispatcher()), settings.cleanupInterval());
     }
 
     private ReplicaContext replicaContext(PeerRouter router) {

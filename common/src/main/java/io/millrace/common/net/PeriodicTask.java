@@ -10,6 +10,7 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
+import scala.concurrent.ExecutionContext;
 
 /**
  * A repeated task with a policy for its failures. Schedulers silently cancel a periodic task that throws, so an
@@ -64,7 +65,12 @@ public final class PeriodicTask implements Runnable {
 
     /** Runs the task on the default dispatcher after each {@code delay}, until the system terminates. */
     public void start(ActorSystem system, Duration delay) {
-        system.scheduler().scheduleWithFixedDelay(delay, delay, this, system.dispatcher());
+        start(system, system.dispatcher(), delay);
+    }
+
+    /** Like {@link #start(ActorSystem, Duration)}, on another dispatcher. */
+    public void start(ActorSystem system, ExecutionContext dispatcher, Duration delay) {
+        system.scheduler().scheduleWithFixedDelay(delay, delay, this, dispatcher);
     }
 
     @Override
