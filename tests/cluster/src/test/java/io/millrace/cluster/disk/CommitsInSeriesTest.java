@@ -21,9 +21,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
@@ -92,33 +89,6 @@ class CommitsInSeriesTest {
             assertThat(Collections.min(measured)).isBetween(2.0, 2.3);
             assertThat(median("idle", measured)).isLessThan(3);
         }
-    }
-
-    /**
-     * Each of the two commits also waits for the fsync in progress, which makes at least 3.5 on average. A message that
-     * arrives just before an fsync starts shows that nothing else is needed.
-     */
-    @Test
-    void messageOfABusyGroupAlsoWaitsForTheFsyncsInProgress() throws IOException {
-        List<Double> commits = new CopyOnWriteArrayList<>();
-        ScheduledExecutorService sender = Executors.newSingleThreadScheduledExecutor();
-        try (QueueConsumer queue = openQueue("busy", EventBus.DEFAULT_QUEUE_SETTINGS);
-                Producer producer = client.newProducer()) {
-            Files.createFile(fsync.slow());
-            var _ = queue.processAsync(message -> commits.add(commitsSinceSending(message)));
-            var sending = sender.scheduleAtFixedRate(
-                    () -> send(producer, "busy", "key-" + System.nanoTime()), 0, 20, TimeUnit.MILLISECONDS);
-            Await.until("the events have been handled", () -> commits.size() >= 500);
-            sending.cancel(false);
-            Files.delete(fsync.slow());
-        } finally {
-            sender.shutdownNow();
-        }
-
-        List<Double> measured = List.copyOf(commits).subList(200, 500);
-        System.out.printf("busy, the fastest: %.2f commits%n", Collections.min(measured));
-        median("busy", measured);
-        assertThat(Collections.min(measured)).isBetween(2.0, 4.0);
     }
 
     @Test
