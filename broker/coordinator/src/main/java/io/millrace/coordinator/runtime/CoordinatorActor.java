@@ -718,7 +718,8 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         if (!timers.isTimerActive(Timer.REPORT_STALLED)) {
             timers.startTimerWithFixedDelay(Timer.REPORT_STALLED, REPORT_INTERVAL);
         }
-        if (nowMillis() >= nextEffectWarningMillis) {
+        // A single failure is normal when a leader changes or a topic is deleted.
+        if (!failure.isFirst() && nowMillis() >= nextEffectWarningMillis) {
             nextEffectWarningMillis = nowMillis() + EFFECT_WARNING_INTERVAL_MILLIS;
             String work = ClientText.escape(effect.toString());
             getContext().getLog().warn("The coordinator of {} will retry {}: {}", replica, work, error);

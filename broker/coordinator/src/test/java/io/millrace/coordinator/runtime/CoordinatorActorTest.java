@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.testkit.typed.javadsl.LoggingTestKit;
 import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
@@ -532,6 +533,24 @@ class CoordinatorActorTest {
         advance(100);
         expectIdle();
         assertThat(TYPE.attempts).isEmpty();
+    }
+
+    @Test
+    void effectIsLoggedOnlyWhenItFailsAgain() throws InterruptedException {
+        start();
+        long request = send(Verb.START.of("a"));
+        commit(expectWrite());
+        expectResponse(request, "");
+        expectAttempt("a").result().completeExceptionally(new IllegalStateException("the first failure"));
+        expectIdle();
+        advance(100);
+        Attempt second = expectAttempt("a");
+
+        // A warning about the first failure would suppress this one, because they are rate-limited.
+        LoggingTestKit.warn("the second failure")
+                .expect(
+                        KIT.system(),
+                        () -> second.result().completeExceptionally(new IllegalStateException("the second failure")));
     }
 
     @Test
