@@ -25,7 +25,14 @@ final class Measurements {
             // Any cache consists of arrays, collections, numbers and strings.
             "(\\[|java\\.(util|lang)\\.|scala\\.).*",
             // Akka's caches of resolved references have 1,024 entries for each thread.
-            "akka\\.actor\\.(ChildActorPath|LocalActorRef|FunctionRef.*)",
+            "akka\\.actor\\.(ChildActorPath|RootActorPath|LocalActorRef|FunctionRef.*)",
+            "akka\\.remote\\.RemoteActorRef",
+            // Those references have addresses. Akka also keeps the address of each process that has left the cluster.
+            "akka\\.(actor\\.Address|cluster\\.UniqueAddress)",
+            // RecordFilter caches 128 expressions.
+            ".*\\.RecordFilter\\$Source",
+            // A log knows the start of each term in its segments, and a quiet log takes hours to fill one.
+            ".*\\.TermStart",
             // HighWatermarkCache has 10,000 entries.
             ".*\\.PartitionKey",
             // TopicSettingsCache has 256 slots.
