@@ -56,7 +56,7 @@ class IdempotentProducerTest {
     }
 
     @Test
-    void topicThatWasIdleIsForgottenAndReturnsWithANewProducerId() {
+    void idleTopicKeepsItsMetadataAndItsProducerId() {
         Producer producer = fixture.client.newProducer();
         cluster.createTopic("orders", 1);
         producer.sendSync(value("before"));
@@ -66,6 +66,22 @@ class IdempotentProducerTest {
         producer.sendSync(value("after"));
 
         assertThat(cluster.values("orders", 0)).containsExactly("before", "after");
+        assertThat(cluster.producerIdsIssued()).isEqualTo(1);
+    }
+
+    @Test
+    void deletedTopicIsForgottenAndReturnsWithANewProducerId() {
+        Producer producer = fixture.client.newProducer();
+        cluster.createTopic("orders", 1);
+        producer.sendSync(value("before"));
+        producer.flush();
+        fixture.client.admin().deleteTopic("orders");
+
+        sendToNewTopicsForTenMinutes(producer);
+        cluster.createTopic("orders", 1);
+        producer.sendSync(value("after"));
+
+        assertThat(cluster.values("orders", 0)).containsExactly("after");
         assertThat(cluster.producerIdsIssued()).isEqualTo(2);
     }
 
@@ -78,6 +94,8 @@ class IdempotentProducerTest {
         cluster.nextProduce(held);
         var _ = producer.send(value("before"));
         held.awaitArrival();
+        fixture.client.admin().deleteTopic("orders");
+        cluster.createTopic("orders", 1);
 
         sendToNewTopicsForTenMinutes(producer);
         var _ = producer.send(value("after"));

@@ -9,7 +9,7 @@ import io.millrace.protocol.record.CompressionTypes;
 import io.millrace.protocol.v1.GetMetadataResponse;
 import io.millrace.protocol.v1.Topic;
 import java.time.Duration;
-import java.util.HashMap;
+import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -25,11 +25,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * The client's cache of brokers and partition leaders. It is filled from metadata responses and from the leader hints
  * of other brokers. At most one metadata request per topic is in flight. A topic is refreshed after a failure and when
- * its entry expires. An entry that is not refreshed is evicted, because a client may outlive any number of topics.
+ * its entry expires. It stays for as long as it exists, so only the first send to it waits for metadata.
  */
 public final class MetadataCache {
-    /** The age at which an entry can be evicted. The value is that of Kafka's {@code metadata.max.idle.ms}. */
-    static final Duration IDLE_TIME = Duration.ofMinutes(5);
+    /** The age at which an entry may be checked for a deleted topic. */
+    private static final Duration IDLE_TIME = Duration.ofMinutes(5);
+
+    /** With two checks for each new topic, the cache has at most about as many deleted topics as existing ones. */
+    private static final int CHECKS_PER_NEW_TOPIC = 2;
 
     private final List<HostPort> bootstrap;
     private final Duration maxAge;
@@ -37,9 +40,6 @@ public final class MetadataCache {
     private final Function<String, CompletableFuture<GetMetadataResponse>> fetchMetadata;
     private final ConcurrentMap<String, CompletableFuture<TopicView>> inFlight = new ConcurrentHashMap<>();
     private volatile ClusterView view = ClusterView.EMPTY;
-
-    /** Guarded by {@code this}. */
-    private long evictedAtNanos;
 
     /**
      * Creates an empty cache.
@@ -57,7 +57,6 @@ public final class MetadataCache {
         this.maxAge = maxAge;
         this.timers = timers;
         this.fetchMetadata = fetchMetadata;
-        this.evictedAtNanos = timers.nanoTime();
     }
 
     /**
@@ -157,15 +156,6 @@ public final class MetadataCache {
         refreshInBackground(topic);
     }
 
-    /**
-     * Looks up a topic whose entry is missing or was evicted. Other brokers would otherwise forward all its fetches.
-     */
-    void onFetched(String topic) {
-        if (cached(topic) == null) {
-            refreshInBackground(topic);
-        }
-    }
-
     /** Records the leader that a broker reported. */
     void updateLeader(String topic, int partition, int broker) {
         HostPort address = view.brokers().get(broker);
@@ -177,24 +167,38 @@ public final class MetadataCache {
     }
 
     void merge(GetMetadataResponse response) {
-        long now = timers.nanoTime();
-        update(v -> withoutIdleTopics(v.updated(response, now), now));
+        merge(v -> v.updated(response, timers.nanoTime()));
     }
 
     public void merge(Topic topic) {
-        long now = timers.nanoTime();
-        update(v -> withoutIdleTopics(v.withTopic(topic, Set.of(), now), now));
+        merge(v -> v.withTopic(topic, Set.of(), timers.nanoTime()));
     }
 
-    /** Evicts at most once per {@link #IDLE_TIME}. It needs no timer, because only a merge makes the cache grow. */
-    private ClusterView withoutIdleTopics(ClusterView current, long nowNanos) {
-        if (nowNanos - evictedAtNanos < IDLE_TIME.toNanos()) {
-            return current;
+    private void merge(UnaryOperator<ClusterView> change) {
+        int topicsBefore = view.topics().size();
+        update(change);
+        if (view.topics().size() > topicsBefore) {
+            checkOldestTopics();
         }
-        evictedAtNanos = nowNanos;
-        Map<String, TopicView> topics = new HashMap<>(current.topics());
-        topics.values().removeIf(topic -> nowNanos - topic.updatedAtNanos() >= IDLE_TIME.toNanos());
-        return new ClusterView(current.brokers(), current.racks(), topics);
+    }
+
+    /**
+     * Refreshes the oldest entries, and forgets the topics that were deleted or are no longer visible. A client may
+     * outlive any number of topics. This needs no timer, because only a new topic makes the cache grow.
+     */
+    private void checkOldestTopics() {
+        long nowNanos = timers.nanoTime();
+        view.topics().entrySet().stream()
+                .filter(entry -> nowNanos - entry.getValue().updatedAtNanos() >= IDLE_TIME.toNanos())
+                .filter(entry -> !inFlight.containsKey(entry.getKey()))
+                .sorted(Comparator.comparingLong(entry -> entry.getValue().updatedAtNanos() - nowNanos))
+                .limit(CHECKS_PER_NEW_TOPIC)
+                .map(Map.Entry::getKey)
+                .forEach(name -> Futures.onComplete(refresh(name), _ -> {}, failure -> {
+                    if (!failure.isRetriable()) {
+                        forget(name);
+                    }
+                }));
     }
 
     public void forget(String topic) {

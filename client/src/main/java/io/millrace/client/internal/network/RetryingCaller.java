@@ -12,7 +12,6 @@ import io.millrace.protocol.v1.AlterTopicResponse;
 import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.CreateTopicResponse;
 import io.millrace.protocol.v1.DeleteTopicRequest;
-import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.GetMetadataRequest;
 import io.millrace.protocol.v1.GetMetadataResponse;
@@ -399,9 +398,6 @@ public final class RetryingCaller implements AutoCloseable {
         private void updateMetadata(Object response) {
             if (request.route() instanceof Route.Leader route) {
                 leaderOf(response).ifPresent(broker -> metadata.updateLeader(route.topic(), route.partition(), broker));
-            }
-            if (request.message() instanceof FetchRequest fetch) {
-                metadata.onFetched(fetch.getTopic());
             }
         }
 

@@ -53,7 +53,7 @@ import org.slf4j.LoggerFactory;
 public final class DefaultProducer implements Producer {
     private static final Logger LOG = LoggerFactory.getLogger(DefaultProducer.class);
 
-    /** The minimum time for which the state of a topic is kept after its last record. */
+    /** The minimum time for which the state of a deleted topic is kept after its last record. */
     private static final Duration TOPIC_IDLE_TIME = Duration.ofMinutes(5);
 
     private final ProducerSettings settings;
@@ -391,7 +391,7 @@ public final class DefaultProducer implements Producer {
             throw new MillraceException(ErrorCode.INVALID_TOPIC_NAME, problem.get(), Map.of("topic", topic));
         }
         synchronized (topicsLock) {
-            retireIdleTopics();
+            retireDeletedTopics();
             TopicAccumulator current = topics.computeIfAbsent(topic, this::newTopicAccumulator);
             var _ = current.tryUse(); // Under this lock, the map has no retired instance.
             return current;
@@ -399,18 +399,20 @@ public final class DefaultProducer implements Producer {
     }
 
     /**
-     * Drops the state of idle topics, because a producer may outlive any number of them. It needs no timer, because
-     * only a new topic makes that state grow.
+     * Drops the state of idle topics that the metadata cache no longer has, because a producer may outlive any number
+     * of topics. It needs no timer, because only a new topic makes that state grow.
      *
      * <p>A topic that returns starts again at sequence number 0. With its former producer id, the leader would drop
      * those batches as duplicates, so later topics get a new id. A transaction cannot change its id, and keeps all
      * topics.
      */
-    private void retireIdleTopics() {
+    private void retireDeletedTopics() {
         long nowNanos = timers.nanoTime();
         if (transaction == null && nowNanos - retiredAtNanos >= TOPIC_IDLE_TIME.toNanos()) {
             retiredAtNanos = nowNanos;
-            if (topics.values().removeIf(TopicAccumulator::retireIfIdle)) {
+            if (topics.entrySet()
+                    .removeIf(topic -> caller.metadata().cached(topic.getKey()) == null
+                            && topic.getValue().retireIfIdle())) {
                 producerIds = new ProducerIdManager(caller, clientSettings.attemptTimeout());
             }
         }

@@ -16,8 +16,8 @@ import org.slf4j.LoggerFactory;
 /**
  * A producer's wait for a topic that does not exist yet. Applications often start before their topics are created. The
  * timeout runs from the first send to the topic, not per send, so a misspelled name delays the application only once.
- * The producer does not wait for a topic that was deleted after a successful write. Both start again when the
- * producer has forgotten an idle topic. Thread-safe.
+ * The producer does not wait for a topic that was deleted after a successful write. After some idle minutes, it may
+ * forget a topic that does not exist, and then waits for it like for a new one. Thread-safe.
  */
 final class TopicCreationWait {
     private static final Logger LOG = LoggerFactory.getLogger(TopicCreationWait.class);

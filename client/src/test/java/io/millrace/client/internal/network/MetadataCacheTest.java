@@ -18,25 +18,28 @@ class MetadataCacheTest {
     private final List<CompletableFuture<GetMetadataResponse>> requests = new ArrayList<>();
 
     @Test
-    void oldEntriesAreEvictedAndAFetchLooksItsTopicUpAgain() {
+    void newTopicsDisplaceDeletedOnesButNeverExistingOnes() {
         try (TestTimers timers = new TestTimers()) {
-            MetadataCache cache = new MetadataCache(
-                    List.of(),
-                    Duration.ofSeconds(10),
-                    timers,
-                    topic -> CompletableFuture.completedFuture(GetMetadataResponse.newBuilder()
+            MetadataCache cache = new MetadataCache(List.of(), Duration.ofSeconds(10), timers, topic -> {
+                if (topic.equals("orders")) {
+                    return CompletableFuture.completedFuture(GetMetadataResponse.newBuilder()
                             .addTopics(Topic.newBuilder().setName(topic))
-                            .build()));
+                            .build());
+                }
+                ErrorCode code = topic.endsWith("0") ? ErrorCode.NOT_AUTHORIZED : ErrorCode.UNKNOWN_TOPIC;
+                return CompletableFuture.failedFuture(new MillraceException(code, "planted", Map.of()));
+            });
+            cache.keepFresh("orders");
+
             for (int minute = 0; minute < 60; minute++) {
                 timers.advance(Duration.ofMinutes(1));
                 cache.merge(Topic.newBuilder().setName("reply-" + minute).build());
+                assertThat(cache.cached("orders")).isNotNull();
             }
-            assertThat(cache.cached("reply-55")).isNotNull();
-            assertThat(cache.cached("reply-49")).isNull();
 
-            cache.onFetched("reply-49");
-
-            assertThat(cache.cached("reply-49")).isNotNull();
+            for (int minute = 0; minute < 50; minute++) {
+                assertThat(cache.cached("reply-" + minute)).isNull();
+            }
         }
     }
 
