@@ -83,6 +83,8 @@ class BrokerFailoverTest {
 
         checkUntil(change::isDone);
         assertThat(ClientFixture.failureOf(change).isOutcomeUnknown()).isTrue();
+        assertThat(ClientFixture.failureOf(change))
+                .hasMessageContaining("the cluster reports this broker as unreachable");
         assertThat(cluster.exists("t")).isTrue();
     }
 

@@ -26,6 +26,9 @@ import org.jspecify.annotations.Nullable;
 public final class StatusTranslator {
     private static final String DOMAIN = "millrace";
 
+    /** gRPC's message for the calls that {@link ConnectionPool#disconnect} ends. */
+    private static final String CHANNEL_SHUT_DOWN = "Channel shutdownNow invoked";
+
     private StatusTranslator() {}
 
     /**
@@ -111,6 +114,9 @@ public final class StatusTranslator {
     }
 
     private static String detail(Status status, boolean sent) {
+        if (CHANNEL_SHUT_DOWN.equals(status.getDescription())) {
+            return "the client has disconnected, because the cluster reports this broker as unreachable";
+        }
         // gRPC's own message for this case is a long dump of its load balancer state.
         return status.getCode() == Status.Code.DEADLINE_EXCEEDED && !sent ? "timed out" : rootCauseMessage(status);
     }
