@@ -35,6 +35,9 @@ final class HelpCommand implements Runnable {
     public void run() {
         CommandLine command = spec.root().commandLine();
         for (String name : names) {
+            if (command.getSubcommands().isEmpty()) {
+                break; // The rest are arguments, or commands of the launcher such as 'log dump'.
+            }
             CommandLine subcommand = command.getSubcommands().get(name);
             if (subcommand == null) {
                 throw new ParameterException(command, MillraceCli.unknownCommand(console, command, name));

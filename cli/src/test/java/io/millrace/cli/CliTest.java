@@ -396,6 +396,7 @@ class CliTest {
         assertThat(run("help", "topic", "create").out())
                 .contains("--partitions")
                 .isEqualTo(run("topic", "create", "--help").out());
+        assertThat(run("help", "log", "dump").out()).contains("Run 'millrace log --help'");
         assertThat(run("help", "broker", "start").out()).contains("Run 'millrace broker start --help'");
 
         Result misspelt = run("help", "topic", "craete");
