@@ -2,6 +2,8 @@ package io.millrace.benchmarks.cluster;
 
 import io.millrace.cli.load.LoadGenerator;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.eventbus.EventBus;
@@ -93,6 +95,18 @@ public class MillraceLoadClient implements LoadClient {
     @Override
     public void createQueue(String topic, String group, int partitions) {
         client.queueAdmin().alterGroup(group, Map.of("auto.offset.reset", "earliest"));
+    }
+
+    @Override
+    public void deleteQueue(String group) {
+        try {
+            client.queueAdmin().deleteGroup(group);
+        } catch (MillraceException e) {
+            // A consumer may have closed without leaving. A few remaining groups do no harm.
+            if (e.errorCode() != ErrorCode.GROUP_NOT_EMPTY) {
+                throw e;
+            }
+        }
     }
 
     @Override
