@@ -3,14 +3,14 @@ package io.millrace.cluster.soak;
 /** What the soak test measures and draws. */
 enum Quantity {
     LIVE_HEAP("Live heap, MiB", 0.25),
-    NATIVE_MEMORY("Resident memory outside the heap, MiB", 4),
+    NATIVE_MEMORY("Memory outside the heap, MiB", 4),
     THREADS("Threads", 2),
     OPEN_FILES("Open files and sockets", 5),
     DISK("Disk space, MiB", 0.5),
     METADATA("Metadata snapshot and log, KiB", 16),
     RESTART("Restart until ready, s", 1),
-    DELIVERY("From send to handler, median, ms", 2),
-    ACKNOWLEDGEMENT("From send to acknowledgement, p99, ms", 50);
+    DELIVERY("Send to handler, median, ms", 2),
+    ACKNOWLEDGEMENT("Send to acknowledgement, p99, ms", 50);
 
     final String title;
 

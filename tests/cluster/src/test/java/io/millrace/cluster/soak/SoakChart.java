@@ -8,10 +8,13 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/** An SVG image of a run, with one panel for each quantity. All scales start at 0, and the warm-up is shaded. */
+/**
+ * An SVG image of a run, with one panel for each quantity. Each scale runs from 0 to the highest sample after the
+ * warm-up. The warm-up is shaded, and its samples are cut off at the top of the scale.
+ */
 final class SoakChart {
     private static final int COLUMNS = 3;
-    private static final int PANEL_WIDTH = 310;
+    private static final int PANEL_WIDTH = 330;
     private static final int PANEL_HEIGHT = 205;
     private static final int PLOT_WIDTH = 250;
     private static final int PLOT_HEIGHT = 125;
@@ -45,6 +48,7 @@ final class SoakChart {
     private void addPanel(String title, Map<String, List<Series.Sample>> sources) {
         List<Double> values = sources.values().stream()
                 .flatMap(List::stream)
+                .filter(sample -> Series.quarterOf(sample.progress()) > 1)
                 .map(Series.Sample::value)
                 .toList();
         BigDecimal step = gridStep(values.isEmpty() ? 1 : Percentiles.of(values, 1));
@@ -69,7 +73,7 @@ final class SoakChart {
                             Locale.ROOT,
                             "%.1f,%.1f",
                             PLOT_WIDTH * Math.min(1, sample.progress()),
-                            PLOT_HEIGHT * (1 - sample.value() / (4 * step.doubleValue()))))
+                            PLOT_HEIGHT * Math.max(0, 1 - sample.value() / (4 * step.doubleValue()))))
                     .collect(Collectors.joining(" "));
             add("<text x='%d' y='-10' fill='%s'>%s</text>", 65 * index++, color, source.getKey());
             add("<polyline points='%s' fill='none' stroke='%s'/>", points, color);
