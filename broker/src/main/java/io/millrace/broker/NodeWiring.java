@@ -164,8 +164,6 @@ final class NodeWiring {
                 Optional.of(resources.replicaTable),
                 member -> resources.dataDirectory.logIdentityOf(member.group()),
                 new ReadAheadCache(ReadAheadCache.SLOTS));
-        this.orphans =
-                new OrphanedReplicaCleaner(resources.dataDirectory.path(), settings.brokerId(), metadata, openLogs);
         this.topicMemory = new TopicMemory(memory.replicatedState(), settings.brokerId(), metadata::current);
         this.caches = new CacheBudget(settings.cache());
         this.producerMemory = new ProducerMemory(
@@ -173,6 +171,8 @@ final class NodeWiring {
                 ProducerMemory.Limits.of(
                         HeapBudget.heapBytes(), settings.producerStateBytes(), settings.producerStateAgeMillisMin()),
                 this::ownerOfProducerState);
+        this.orphans = new OrphanedReplicaCleaner(
+                resources.dataDirectory.path(), settings.brokerId(), metadata, openLogs, producerMemory::onDeleted);
         this.compaction = new CompactionScheduler(
                 settings.compaction(),
                 () -> settings.diskReserve().compactionBytes(diskReport.state().freeBytes()),

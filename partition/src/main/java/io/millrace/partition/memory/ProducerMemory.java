@@ -105,6 +105,12 @@ public final class ProducerMemory {
         return resumeGuards;
     }
 
+    /** Forgets what a stopped replica has kept for its next start, because the replica has been deleted. */
+    public void onDeleted(ReplicaId replica) {
+        resumeGuards.remove(replica);
+        planners.remove(replica);
+    }
+
     public long usedBytes() {
         return kind.used();
     }

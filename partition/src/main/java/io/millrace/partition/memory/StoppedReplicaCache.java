@@ -30,4 +30,8 @@ public final class StoppedReplicaCache<T> {
             entries.remove(entries.keySet().iterator().next());
         }
     }
+
+    synchronized void remove(ReplicaId replica) {
+        entries.remove(replica);
+    }
 }

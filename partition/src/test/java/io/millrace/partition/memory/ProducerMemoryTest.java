@@ -407,6 +407,21 @@ class ProducerMemoryTest {
     }
 
     @Test
+    void nothingIsKeptOfADeletedReplica() {
+        Partition partition = new Partition(Optional.empty());
+        IntStream.range(0, 2_000).forEach(producer -> partition.write(producer, 0));
+        partition.stop();
+        ReplicaId replica = replicaOf("eve", 0);
+        ResumeGuard guard = new ResumeGuard();
+        memory.resumeGuards().keep(replica, guard);
+
+        memory.onDeleted(replica);
+
+        assertThat(memory.open(replica, partition::onShare).takePlanner()).isNotSameAs(partition.planner);
+        assertThat(memory.resumeGuards().take(replica)).isNotSameAs(guard);
+    }
+
+    @Test
     void bytesOfAnEvictionNeverChange() {
         byte[] stored = HexFormat.of().parseHex("010000000000000007ffffffffffffffff");
 

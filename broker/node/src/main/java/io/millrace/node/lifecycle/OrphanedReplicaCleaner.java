@@ -21,6 +21,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,15 +43,19 @@ public final class OrphanedReplicaCleaner {
     private final int brokerId;
     private final MetadataView metadata;
     private final OpenLogs logs;
+    private final Consumer<ReplicaId> onDeleted;
     private final AtomicBoolean refreshing = new AtomicBoolean();
     private volatile List<Path> orphans = List.of();
 
-    public OrphanedReplicaCleaner(Path dataDirectory, int brokerId, MetadataView metadata, OpenLogs logs) {
+    /** @param onDeleted is called for each replica whose files have been deleted or set aside */
+    public OrphanedReplicaCleaner(
+            Path dataDirectory, int brokerId, MetadataView metadata, OpenLogs logs, Consumer<ReplicaId> onDeleted) {
         this.replicas = DataDirectory.replicasIn(dataDirectory);
         this.orphaned = dataDirectory.resolve("orphaned").toAbsolutePath().normalize();
         this.brokerId = brokerId;
         this.metadata = metadata;
         this.logs = logs;
+        this.onDeleted = onDeleted;
     }
 
     /** Returns the directories that have been set aside. Does not block. */
@@ -106,6 +111,7 @@ public final class OrphanedReplicaCleaner {
             // This needs no free space, and a crash leaves nothing that looks like a log.
             Disk.in(replicas, () -> DiskSpace.NORMAL).delete(replica);
             logs.onDeleted(replica);
+            onDeleted.accept(replica);
         } catch (IOException | UncheckedIOException e) {
             LOG.warn("Cannot delete the files of {}. They stay until the broker restarts", replica.group(), e);
         }

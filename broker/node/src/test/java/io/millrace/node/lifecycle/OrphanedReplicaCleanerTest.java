@@ -15,6 +15,7 @@ import io.millrace.raft.log.table.ReplicaTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -29,6 +30,8 @@ import org.junit.jupiter.api.io.TempDir;
 class OrphanedReplicaCleanerTest {
     @TempDir
     private Path root = Path.of("unset");
+
+    private final List<ReplicaId> reported = new ArrayList<>();
 
     @Test
     void deletesOnlyReplicasWhoseRemovalIsRecorded() throws IOException {
@@ -106,6 +109,16 @@ class OrphanedReplicaCleanerTest {
         assertThat(root.resolve("replicas/there-2~6")).isNotEmptyDirectory();
     }
 
+    @Test
+    void reportsOnlyTheReplicasThatItHasDeleted() throws IOException {
+        createDirectory("gone-0~5");
+        createDirectory("there-0~6");
+
+        clean(cleaner("there", Map.of(5L, "gone")));
+
+        assertThat(reported).containsExactly(new ReplicaId("gone", 5, 0, 1));
+    }
+
     private static void clean(OrphanedReplicaCleaner cleaner) {
         cleaner.listUnassigned().forEach(cleaner::remove);
     }
@@ -114,7 +127,11 @@ class OrphanedReplicaCleanerTest {
         MetadataView view = CaughtUpView.of(metadata(topic));
         deleted.forEach(view::recordDeletion);
         return new OrphanedReplicaCleaner(
-                root, 1, view, new OpenLogs(Optional.empty(), Optional.of(ReplicaTable.read(FileStorage.in(root)))));
+                root,
+                1,
+                view,
+                new OpenLogs(Optional.empty(), Optional.of(ReplicaTable.read(FileStorage.in(root)))),
+                reported::add);
     }
 
     /**
