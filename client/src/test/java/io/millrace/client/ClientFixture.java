@@ -4,6 +4,7 @@ import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.RetryPolicy;
+import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.ClusterIdPin;
 import io.millrace.client.internal.network.Futures;
@@ -30,6 +31,16 @@ public final class ClientFixture implements AutoCloseable {
     private final AtomicBoolean outOfMemory = new AtomicBoolean();
     Duration shutdownTimeout = Duration.ofSeconds(30);
     final MillraceClient client = client(Duration.ofSeconds(10));
+
+    public TestTimers timers() {
+        return timers;
+    }
+
+    /** Creates a topic with one partition, and returns a reader of it. */
+    public PartitionReader readerOfNewTopic(String topic) {
+        cluster.createTopic(topic, 1);
+        return client.reader(topic, 0);
+    }
 
     /** Makes the next connection attempt fail with an {@code OutOfMemoryError}. */
     void failNextConnectWithOutOfMemory() {

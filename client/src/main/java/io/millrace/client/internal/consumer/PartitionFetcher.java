@@ -48,8 +48,8 @@ final class PartitionFetcher {
         void onChange();
 
         /**
-         * Signals that the position was reset to before the given previous position, because the log was truncated.
-         * Called without a lock.
+         * Signals that the position is about to be reset to below the given offset, because the log was truncated. It
+         * is called under the fetcher's lock, so that no thread can commit the new position first, and must not block.
          */
         void onLogTruncated(long offset);
 
@@ -342,12 +342,13 @@ final class PartitionFetcher {
     }
 
     private void onPositionResolved(long requestGeneration, long offset, OffsetRange range) {
-        long previousPosition;
         synchronized (this) {
             if (requestGeneration != generation) {
                 return;
             }
-            previousPosition = position;
+            if (offset < position) {
+                context.onLogTruncated(position);
+            }
             if (resetCause != null) {
                 LOG.warn(
                         "Reset {} from offset {} to {} (autoOffsetReset={}), which skips {} offsets: {}",
@@ -365,9 +366,6 @@ final class PartitionFetcher {
             position = offset;
             fetchOffset = offset;
             available = range;
-        }
-        if (offset < previousPosition) {
-            context.onLogTruncated(previousPosition);
         }
         maybeFetch();
         context.onChange();
