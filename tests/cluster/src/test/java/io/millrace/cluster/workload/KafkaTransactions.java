@@ -33,6 +33,9 @@ public final class KafkaTransactions implements AutoCloseable {
     private static final String PROCESS = "process";
     private static final String VERIFY = "verify";
 
+    /** What StreamsEosTest prints when its application stops with an exception. */
+    private static final String STREAMS_FAILURE = "EOS-TEST-CLIENT-EXCEPTION";
+
     /** The session is short because the verifier waits for it to expire. */
     private static final String STREAMS_PROPERTIES = """
             bootstrap.servers=%s
@@ -93,6 +96,13 @@ public final class KafkaTransactions implements AutoCloseable {
     /** Waits until the application has processed all its input, stops it, and starts the verifier. */
     public void startVerifier() throws InterruptedException {
         ProcessCluster.awaitExit(process(RUN));
+        if (output(PROCESS).contains(STREAMS_FAILURE)) {
+            // Streams stops if a commit times out twice, and can then hang while it closes its producer. Any other
+            // cause is reported by finish().
+            System.out.println("StreamsEosTest has stopped with an exception; restarting it");
+            ProcessCluster.awaitExit(process(PROCESS).destroyForcibly());
+            startStreams(PROCESS);
+        }
         Await.until(
                 "StreamsEosTest has committed all its input",
                 () -> Transfers.isConsumed(client, APPLICATION, PARTITIONS));
@@ -103,8 +113,8 @@ public final class KafkaTransactions implements AutoCloseable {
     /** Waits for the verifier, prints a summary, and returns all problems. */
     public List<String> finish() throws InterruptedException {
         ProcessCluster.awaitExit(process(VERIFY));
-        if (output(PROCESS).contains("EOS-TEST-CLIENT-EXCEPTION")) {
-            failed(PROCESS, "EOS-TEST-CLIENT-EXCEPTION");
+        if (output(PROCESS).contains(STREAMS_FAILURE)) {
+            failed(PROCESS, STREAMS_FAILURE);
         }
         if (output(VERIFY).contains("ALL-RECORDS-DELIVERED")) {
             System.out.println("StreamsEosTest: ALL-RECORDS-DELIVERED");
