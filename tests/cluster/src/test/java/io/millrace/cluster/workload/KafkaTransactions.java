@@ -8,12 +8,16 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.LocalDateTime;
+import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
 
 /**
  * Kafka's unmodified {@code TransactionalMessageCopier} and {@code StreamsEosTest}, as processes. The copier copies
@@ -32,6 +36,13 @@ public final class KafkaTransactions implements AutoCloseable {
     private static final String RUN = "run";
     private static final String PROCESS = "process";
     private static final String VERIFY = "verify";
+
+    private static final String COPIER_FAILURE = "Shutting down after unexpected error";
+    private static final Pattern COPIER_TIME = Pattern.compile("\"time\":\"([^\"]+)\"");
+    private static final DateTimeFormatter COPIER_TIME_FORMAT = DateTimeFormatter.ofPattern("yyyy/MM/dd HH:mm:ss:SSS");
+
+    /** The copier's default. */
+    private static final Duration TRANSACTION_TIMEOUT = Duration.ofSeconds(60);
 
     /** What StreamsEosTest prints when its application stops with an exception. */
     private static final String STREAMS_FAILURE = "EOS-TEST-CLIENT-EXCEPTION";
@@ -82,11 +93,26 @@ public final class KafkaTransactions implements AutoCloseable {
     /** Restarts the copier if it has exited. It does so when it has caught up, or after a long outage. */
     public void supervise() {
         if (!process(COPIER).isAlive()) {
-            if (process(COPIER).exitValue() != 0) {
-                failed(COPIER, "Shutting down after unexpected error");
+            if (process(COPIER).exitValue() != 0 && !isFencedByTimeout(output(COPIER))) {
+                failed(COPIER, COPIER_FAILURE);
             }
             startCopier();
         }
+    }
+
+    /**
+     * Returns whether the copier's output ends with a fencing that the transaction timeout explains. The broker reports
+     * a transaction that it has aborted as fenced. The copier prints the time before each transaction, and at its exit.
+     */
+    static boolean isFencedByTimeout(String output) {
+        List<LocalDateTime> times = COPIER_TIME
+                .matcher(output)
+                .results()
+                .map(match -> LocalDateTime.parse(match.group(1), COPIER_TIME_FORMAT))
+                .toList();
+        return times.size() >= 2
+                && output.startsWith(COPIER_FAILURE + " ProducerFencedException", output.lastIndexOf(COPIER_FAILURE))
+                && !times.getLast().isBefore(times.get(times.size() - 2).plus(TRANSACTION_TIMEOUT));
     }
 
     public void stopInput() {
