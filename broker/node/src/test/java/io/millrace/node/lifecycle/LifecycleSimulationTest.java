@@ -53,7 +53,7 @@ class LifecycleSimulationTest {
                             "",
                             "state.last().index() == check.index()",
                             "true")
-                    .lastFoundIn(8),
+                    .lastFoundIn(102),
             Mutant.of(
                     "the removal of a summary is not flushed",
                     "io.millrace.raft.log.table.ReplicaTable",
