@@ -133,7 +133,7 @@ class LifecycleSimulationTest {
         Object found = MutatedSources.with(mutant.patches())
                 .loadClass(LifecycleSimulation.class.getName())
                 .getMethod("findViolation", long.class, long.class)
-                .invoke(null, mutant.likelySeed(), 100);
+                .invoke(null, mutant.likelySeed(), 200);
         System.out.printf("%s: %s%n", mutant, found);
         assertThat(found).isNotNull();
     }
