@@ -16,8 +16,11 @@ public record FeatureRange(int min, int max) {
     /** The level of the settings and operations that the SQS protocol needs, such as leases with their own duration. */
     public static final int QUEUE_OPERATIONS_LEVEL = 6;
 
+    /** The level of the formats that release 5 adds. */
+    public static final int RELEASE_5_LEVEL = 7;
+
     /** The levels that this build supports. */
-    public static final FeatureRange SUPPORTED = new FeatureRange(5, 6);
+    public static final FeatureRange SUPPORTED = new FeatureRange(5, 7);
 
     public boolean contains(int level) {
         return min <= level && level <= max;

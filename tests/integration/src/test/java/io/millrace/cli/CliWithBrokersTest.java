@@ -76,13 +76,13 @@ class CliWithBrokersTest {
 
     @Test
     void featureLevelIsShownAndCannotExceedWhatBrokersSupport() throws Exception {
-        assertThat(cli("cluster features").out()).startsWith("feature level 6\n");
+        assertThat(cli("cluster features").out()).startsWith("feature level 7\n");
         assertThat(cliJson("cluster features --json")).isEqualTo(JSON.readTree(get(1, "/api/v1/features")));
-        assertThat(cli("cluster features upgrade").out()).isEqualTo("the feature level is already 6\n");
+        assertThat(cli("cluster features upgrade").out()).isEqualTo("the feature level is already 7\n");
         assertThatThrownBy(() -> client.call(
                         AdminServiceGrpc.getUpgradeFeaturesMethod(),
-                        UpgradeFeaturesRequest.newBuilder().setFeatureLevel(7).build()))
-                .hasMessageContaining("broker 1 supports levels 5 to 6");
+                        UpgradeFeaturesRequest.newBuilder().setFeatureLevel(8).build()))
+                .hasMessageContaining("broker 1 supports levels 5 to 7");
     }
 
     @Test
