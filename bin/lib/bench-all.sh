@@ -51,8 +51,7 @@ usage() {
 Usage: bin/bench all [--out DIR] [--quick] [--report] [SUITE...]
 
 Runs the named suites, or else those that have not yet succeeded in DIR. Then writes benchmark-results.md and
-its charts from all results in DIR, and copies them to docs if every suite has run. The results of 'batching' also
-go into docs/guides/batching.md. The exit code is 1 if a suite failed.
+its charts from all results in DIR, and copies them to docs if every suite has run. The exit code is 1 if a suite failed.
 
   --out DIR   relative to the checkout; default: tests/benchmarks/target/all, or all-quick beside it
   --quick     a smoke test, whose figures are not meaningful; the page and the chart stay in DIR
@@ -108,18 +107,6 @@ for i in "${!chosen[@]}"; do
 done
 
 "${java[@]}" io.millrace.benchmarks.report.ReportMain tests/benchmarks/results-template.txt "$directory" "${suites[@]}"
-if [ -z "$quick" ] && grep -qsx ok "$directory/batching/outcome.txt"; then
-  guide=docs/guides/batching.md
-  {
-    sed '/^<!-- The results begin/q' $guide
-    echo
-    sed 's/^/- /' "$directory/batching/notes.txt"
-    awk '/^## / { inside = $0 == "## Batching"; next } inside' "$directory/benchmark-results.md"
-    sed -n '/^<!-- The results end/,$p' $guide
-  } >"$directory/batching.md"
-  cp "$directory/batching.md" $guide
-  echo "== updated $guide"
-fi
 if [ -z "$quick" ] && ! grep -q 'is incomplete: not run' "$directory/benchmark-results.md"; then
   cp "$directory"/{benchmark-results.md,benchmarks.svg,delivery.svg} docs
   directory+=" and docs"
