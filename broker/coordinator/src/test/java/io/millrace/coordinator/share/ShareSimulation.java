@@ -53,6 +53,7 @@ final class ShareSimulation {
     private static final int FAILING_KEY_MIN = 100;
 
     private static final int FAILING_TENANTS = 3;
+    private static final int ENDLESS_JOBS = 40;
     private static final int LONG_BACKOFF_MILLIS = 60_000;
 
     enum Bug {
@@ -77,6 +78,7 @@ final class ShareSimulation {
         LANES_IGNORE_KEYS(Scenario.LANES),
         OPENS_NO_LANES(Scenario.BLOCKED_KEY),
         KEEPS_RETRIES_TRACKED(Scenario.FAILING_TENANTS),
+        RETRY_KEEPS_ITS_PLACE(Scenario.ENDLESS_RETRIES),
         IGNORES_TENANTS(Scenario.FAILING_TENANTS);
 
         final Scenario scenario;
@@ -103,6 +105,11 @@ final class ShareSimulation {
          * healthy tenant must get its turn while they are retried.
          */
         FAILING_TENANTS,
+        /**
+         * More jobs than the read-ahead fail for ever, and are available again at once. They must not hold up the new
+         * jobs, and the new jobs must not hold up their retries.
+         */
+        ENDLESS_RETRIES,
         /** Like {@link #LANES}, and an operator pauses, resumes and purges the group while its consumers run. */
         OPERATIONS
     }
@@ -128,6 +135,7 @@ final class ShareSimulation {
         long closedAtMillis = Long.MAX_VALUE;
 
         int latestCount;
+        int deliveries;
         /** The deliveries that a consumer has tried to postpone, by their counts. */
         final Set<Integer> postponed = new HashSet<>();
 
@@ -161,6 +169,7 @@ final class ShareSimulation {
     int postponedBeyondRetries;
 
     private int polls;
+    private boolean areRetriesEndless;
     private long pausedAtMillis = Long.MAX_VALUE;
     final Set<StoredLaneChunk.Kind> laneKinds = new HashSet<>();
 
@@ -177,12 +186,13 @@ final class ShareSimulation {
     ShareSimulation(long seed, Scenario scenario, Bug bug) {
         this.scenario = scenario;
         this.bug = bug;
+        this.areRetriesEndless = scenario == Scenario.ENDLESS_RETRIES;
         this.network = new SimulatedNetwork(seed);
         this.ordered = network.chance(0.7) || scenario == Scenario.BLOCKED_KEY;
         int trackedMax = switch (scenario) {
             case PLAIN -> 30;
             case LANES, OPERATIONS, POLLS -> network.pick(List.of(30, 80, TRACKED_MAX));
-            case BLOCKED_KEY, FAILING_TENANTS -> TRACKED_MAX;
+            case BLOCKED_KEY, FAILING_TENANTS, ENDLESS_RETRIES -> TRACKED_MAX;
         };
         this.coordinator = new SimulatedCoordinator<>(
                 network,
@@ -247,6 +257,9 @@ final class ShareSimulation {
         if (scenario == Scenario.FAILING_TENANTS) {
             group.putOverrides("fairness.key", "tenant");
             IntStream.range(0, TRACKED_MAX + 50).forEach(i -> produce(FAILING_KEY_MIN + i));
+        } else if (scenario == Scenario.ENDLESS_RETRIES) {
+            group.putOverrides("max.retries", "unlimited").putOverrides("retry.backoff.ms", "0");
+            IntStream.range(0, ENDLESS_JOBS).forEach(i -> produce(FAILING_KEY_MIN + i));
         } else if (scenario != Scenario.PLAIN) {
             group.putAllOverrides(randomFairness());
             network.faultEvery(
@@ -299,6 +312,9 @@ final class ShareSimulation {
         network.heal();
         if (scenario == Scenario.OPERATIONS) {
             network.<ShareReply>callUntilDone(respond -> coordinator.handle(setPaused(false), respond), reply -> {});
+        }
+        if (scenario == Scenario.ENDLESS_RETRIES) {
+            checkProgressBesideEndlessRetries();
         }
         network.runFor(20_000);
         if (scenario == Scenario.FAILING_TENANTS) {
@@ -357,6 +373,26 @@ final class ShareSimulation {
                         "has not had its turn");
             }
         }
+    }
+
+    /** Checks that each job is delivered during a burst of new ones, and then lets the failing jobs be rejected. */
+    private void checkProgressBesideEndlessRetries() {
+        IntStream.range(0, 300).forEach(i -> produce(1 + i % 8));
+        List<History> all = ranges.values().stream().flatMap(List::stream).toList();
+        List<History> failing = all.stream().filter(this::failsForEver).toList();
+        for (int round = 0; all.stream().anyMatch(it -> it.deliveries == 0 && !it.failed); round++) {
+            failing.forEach(message -> message.deliveries = 0);
+            network.runFor(2_000);
+            failing.forEach(message -> check(message.deliveries > 0, message, "was starved by other jobs"));
+            for (History message : round < 40 ? List.<History>of() : all) {
+                check(message.deliveries > 0 || message.failed, message, "was starved by retries");
+            }
+        }
+        areRetriesEndless = false;
+    }
+
+    private boolean failsForEver(History message) {
+        return areRetriesEndless && message.key >= FAILING_KEY_MIN;
     }
 
     /** Includes the messages that the group has not scanned. */
@@ -611,10 +647,9 @@ final class ShareSimulation {
         int count = lease.deliveryCount();
         check(requestedMillis <= message.closedAtMillis, message, "was delivered after it was finished or overtaken");
         check(requestedMillis <= pausedAtMillis, message, "was delivered during a pause");
-        check(
-                message.deliveryCounts.add(count) && count - message.postponed.size() <= RETRIES + 1,
-                message,
-                "has a wrong delivery count");
+        boolean hasRetries = count - message.postponed.size() <= RETRIES + 1 || scenario == Scenario.ENDLESS_RETRIES;
+        check(message.deliveryCounts.add(count) && hasRetries, message, "has a wrong delivery count");
+        message.deliveries++;
         if (count > message.latestCount) {
             check(network.nowMillis() >= message.heldUntilMillis, message, "has two holders");
             message.latestCount = count;
@@ -624,11 +659,11 @@ final class ShareSimulation {
             message.polledAtMillis = network.nowMillis();
         }
         if (ordered && scenario == Scenario.POLLS) {
-            for (History other : logOf(message.location.partition(), message.location.offset())) {
+            for (History other : predecessorsOf(message)) {
                 boolean isPolled = !other.pollId.isEmpty()
                         && other.polledAtMillis < requestedMillis
                         && network.nowMillis() < other.heldUntilMillis;
-                check(other.key != message.key || !isPolled, message, "was delivered while a poll held its key");
+                check(!isPolled, message, "was delivered while a poll held its key");
             }
         }
         if (!isSuccessor(lease)) {
@@ -681,11 +716,17 @@ final class ShareSimulation {
                 .setDeliveryCount(count);
         if (message.key == BLOCKED_KEY) {
             settlement.setDelayMillis(3_600_000);
-        } else if (message.key >= FAILING_KEY_MIN && count == 1) {
+        } else if (failsForEver(message) && bug == Bug.RETRY_KEEPS_ITS_PLACE) {
+            settlement.setAction(Action.RETURN);
+            drop(lease);
+        } else if (failsForEver(message)) {
+            settlement.setAction(Action.RELEASE).setDelayMillis(0);
+        } else if (scenario == Scenario.FAILING_TENANTS && message.key >= FAILING_KEY_MIN && count == 1) {
             settlement.setAction(Action.RELEASE).setDelayMillis(LONG_BACKOFF_MILLIS);
         }
         boolean isKafka = !succeeds && member.equals("a");
-        boolean postpones = !succeeds && !isKafka && !settlement.hasDelayMillis() && network.chance(0.3);
+        boolean postpones =
+                !succeeds && !isKafka && !settlement.hasDelayMillis() && !failsForEver(message) && network.chance(0.3);
         if (postpones) {
             settlement.setAction(Action.POSTPONE).setDelayMillis(network.pick(List.of(0, 50, 300)));
             message.postponed.add(count);

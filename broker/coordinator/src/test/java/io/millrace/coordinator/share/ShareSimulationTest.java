@@ -95,6 +95,17 @@ class ShareSimulationTest {
         }
     }
 
+    @Test
+    @Tag("seeds")
+    void retriesAndFirstDeliveriesDoNotStarveEachOther() {
+        for (int seed : Scale.CURRENT.seeds(50)) {
+            ShareSimulation simulation = new ShareSimulation(seed, Scenario.ENDLESS_RETRIES, ShareSimulation.Bug.NONE);
+            assertThatCode(() -> simulation.run(/* withResets= */ false))
+                    .as("seed %d", seed)
+                    .doesNotThrowAnyException();
+        }
+    }
+
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     @Tag("mutants")

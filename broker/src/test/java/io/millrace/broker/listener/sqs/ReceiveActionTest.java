@@ -17,11 +17,15 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import software.amazon.awssdk.services.sqs.model.BatchResultErrorEntry;
 import software.amazon.awssdk.services.sqs.model.ChangeMessageVisibilityBatchRequestEntry;
 import software.amazon.awssdk.services.sqs.model.DeleteMessageBatchRequestEntry;
@@ -279,7 +283,7 @@ class ReceiveActionTest extends SqsTestBase {
     }
 
     @Test
-    void fifoGroupIsBlockedWhileAnyOfItsMessagesIsInFlight() {
+    void fifoMessageWaitsForTheEarlierMessagesOfItsGroup() {
         String queue = "ordered.fifo";
         create(queue, 1, 1);
         produce(queue, keyed("a", "a1"), keyed("a", "a2"), keyed("a", "a3"));
@@ -291,13 +295,62 @@ class ReceiveActionTest extends SqsTestBase {
 
         produce(queue, keyed("a", "a4"), value("keyless"));
         delete(queue, first.get(1));
-        changeVisibility(queue, first.get(0), 0);
         List<Message> others = receive(queue);
         assertThat(deliveries(others)).containsExactly("keyless#1");
         assertThat(others.get(0).attributesAsStrings()).containsKey("MessageGroupId");
 
+        changeVisibility(queue, first.get(0), 0);
+        List<Message> again = receive(queue);
+        assertThat(deliveries(again)).containsExactly("a1#2");
         changeVisibility(queue, first.get(2), 0);
-        assertThat(deliveries(receive(queue))).containsExactly("a1#2", "a3#2", "a4#1");
+        assertThat(receiveWithoutWait(queue)).isEmpty();
+
+        changeVisibility(queue, again.get(0), 0);
+        assertThat(deliveries(receive(queue))).containsExactly("a1#3", "a3#2", "a4#1");
+    }
+
+    @Test
+    void fifoResponseIsFilledFromOneGroupSoThatEachWorkerGetsOne() {
+        String queue = "ten-groups.fifo";
+        create(queue, 1, 1);
+        produce(
+                queue,
+                IntStream.range(0, 200)
+                        .mapToObj(i -> keyed("g" + i % 10, "g" + i % 10 + "/" + i / 10))
+                        .toArray(Record[]::new));
+
+        for (int worker = 0; worker < 10; worker++) {
+            String group = "g" + worker;
+            assertThat(receiveWithoutWait(queue))
+                    .map(Message::body)
+                    .isEqualTo(IntStream.range(0, 10)
+                            .mapToObj(i -> group + "/" + i)
+                            .toList());
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 6})
+    void jobsThatAlwaysFailTakeTurnsWithHealthyOnes(int badJobs) {
+        String queue = queueWith(IntStream.range(0, badJobs + 20)
+                .mapToObj(i -> (i < badJobs ? "bad" : "healthy") + i)
+                .toArray(String[]::new));
+
+        List<String> bodies = new ArrayList<>();
+        for (int i = 0; i < 2 * (badJobs + 20); i++) {
+            Message message = receive(
+                            queue, request -> request.maxNumberOfMessages(1).waitTimeSeconds(20))
+                    .getFirst();
+            bodies.add(message.body());
+            if (message.body().startsWith("bad")) {
+                changeVisibility(queue, message, 0);
+            } else {
+                delete(queue, message);
+            }
+        }
+
+        assertThat(Set.copyOf(bodies)).as("each job").hasSize(badJobs + 20);
+        assertThat(bodies).filteredOn(body -> body.startsWith("bad")).hasSize(2 * badJobs + 20);
     }
 
     @Test

@@ -1,8 +1,8 @@
 package io.millrace.coordinator.share.lease;
 
+import io.millrace.coordinator.share.state.DeliveryQueue;
 import io.millrace.coordinator.share.state.FlowIndex;
 import io.millrace.coordinator.share.state.FlowIndex.Flow;
-import io.millrace.coordinator.share.state.FlowIndex.ReadAhead;
 import io.millrace.coordinator.share.state.GroupMemory;
 import io.millrace.coordinator.share.state.MessageRange;
 import io.millrace.coordinator.share.state.ShareContext;
@@ -13,6 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * The circuit breaker of a group. It pauses the group when too many of the latest deliveries have failed, and too many
@@ -84,14 +85,14 @@ public final class CircuitBreaker {
         Comparator<Flow> inTurn = Comparator.<Flow, Boolean>comparing(flow -> flow.key.name.compareTo(probedKey) < 0)
                 .thenComparing(flow -> flow.key.name)
                 .thenComparingInt(flow -> -flow.level);
-        Optional<ReadAhead> next = flows.levels.stream()
+        Optional<DeliveryQueue> next = flows.levels.stream()
                 .flatMap(level -> level.ready.stream())
                 .filter(flow -> !flow.key.name.equals(probedKey))
-                .flatMap(flow -> flow.oldestFirst.values().stream())
-                .filter(source -> reachable.test(source.deliverable.last()))
-                .min(Comparator.comparing(source -> source.flow, inTurn));
-        if (next.isPresent() && batch.add(next.get().deliverable.last(), 1) != null) {
-            probedKey = next.get().flow.key.name;
+                .flatMap(flow -> Stream.concat(flow.oldestFirst.values().stream(), flow.retries.values().stream()))
+                .filter(queue -> reachable.test(queue.last()))
+                .min(Comparator.comparing(queue -> queue.source.flow, inTurn));
+        if (next.isPresent() && batch.add(next.get().last(), 1) != null) {
+            probedKey = next.get().source.flow.key.name;
             flows.setHasJustIsolated(false);
         }
     }

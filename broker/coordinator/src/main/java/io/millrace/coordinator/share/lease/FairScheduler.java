@@ -1,6 +1,7 @@
 package io.millrace.coordinator.share.lease;
 
 import io.millrace.coordinator.share.protocol.Classification;
+import io.millrace.coordinator.share.state.DeliveryQueue;
 import io.millrace.coordinator.share.state.FlowIndex;
 import io.millrace.coordinator.share.state.FlowIndex.Flow;
 import io.millrace.coordinator.share.state.FlowIndex.Level;
@@ -9,7 +10,7 @@ import io.millrace.coordinator.share.state.MessageRange;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Comparator;
+import java.util.Collection;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
@@ -25,7 +26,8 @@ import org.jspecify.annotations.Nullable;
  * deliverable messages. A flow's <i>virtual time</i> counts the deliveries that it has had, and the flow with the
  * lowest one is served next (Goyal et al., "Start-time fair queueing", 1996).
  *
- * <p>Retries are chosen in the same way. Some retries limit the size of the response that contains them (see
+ * <p>Within a flow, the retries and the deliverable messages take turns (see {@link DeliveryQueue}), so a job that
+ * always fails cannot starve the others. Some retries limit the size of the response that contains them (see
  * {@link LeaseBatch}). Their flow is then also charged for the messages that the request could otherwise have taken.
  *
  * <p>A Kafka consumer sends each broker a request for the partitions that this broker leads. If every request were
@@ -94,16 +96,17 @@ final class FairScheduler {
             return virtualTimeMax != Long.MAX_VALUE;
         }
 
-        /** Returns the flow and partition to serve next, or null if the request may take no more from this level. */
-        @Nullable ReadAhead next() {
+        /** Returns the queue to serve next, or null if the request may take no more from this level. */
+        @Nullable
+        DeliveryQueue next() {
             for (Flow flow : passed == null ? level.ready : level.ready.tailSet(passed, false)) {
                 if (flow.virtualTime() > virtualTimeMax) {
                     break;
                 }
-                ReadAhead oldest = oldest(flow, reachable);
-                if (oldest != null && !neglectsOlder(oldest)) {
-                    return oldest;
-                } else if (!yields() && oldest(flow, servedElsewhere) != null) {
+                DeliveryQueue due = dueQueue(flow, reachable);
+                if (due != null && !neglectsAnother(due)) {
+                    return due;
+                } else if (!yields() && dueQueue(flow, servedElsewhere) != null) {
                     virtualTimeMax = flow.virtualTime() + messagesMax;
                 }
                 passed = flow;
@@ -113,17 +116,20 @@ final class FairScheduler {
     }
 
     /**
-     * Returns whether the flow must skip this request. That is the case if it has older messages in a partition on
-     * another broker, and that partition has had too few of the flow's deliveries. Without this rule, the flow could
-     * get its whole share from this broker, and the older messages would never be delivered.
+     * Returns whether the flow must skip this request. That is the case if it has older messages, or messages of the
+     * other kind, in a partition on another broker that has had too few of the flow's deliveries. Without this rule,
+     * the flow could get its whole share from this broker, and those messages would never be delivered. A partition
+     * gives way only to one that is further behind, so two partitions never wait for each other.
      */
-    private boolean neglectsOlder(ReadAhead next) {
-        long dueTime = next.flow.virtualTime() - partitionLagMax(next.flow);
-        for (ReadAhead other : next.flow
-                .oldestFirst
-                .headMap(next.deliverable.first().sequence())
-                .values()) {
-            if (other.virtualTime() < dueTime && servedElsewhere.test(other.partition)) {
+    private boolean neglectsAnother(DeliveryQueue next) {
+        Flow flow = next.source.flow;
+        long dueTime = Math.min(next.source.virtualTime(), flow.virtualTime() - partitionLagMax(flow));
+        return hasNeglected(next.ahead(), dueTime) || hasNeglected(next.ofOtherKind(), dueTime);
+    }
+
+    private boolean hasNeglected(Collection<DeliveryQueue> queues, long dueTime) {
+        for (DeliveryQueue queue : queues) {
+            if (queue.source.virtualTime() < dueTime && servedElsewhere.test(queue.source.partition)) {
                 return true;
             }
         }
@@ -134,10 +140,17 @@ final class FairScheduler {
         return (long) LAG_REQUESTS_MAX * messagesMax * flow.partitions.size();
     }
 
-    private @Nullable ReadAhead oldest(Flow flow, Predicate<PartitionKey> wanted) {
-        for (ReadAhead source : flow.oldestFirst.values()) {
-            if (wanted.test(source.partition) && readable.test(source.deliverable.first())) {
-                return source;
+    /** Returns the queue with the flow's next retry or the one with its oldest deliverable message, whichever is due. */
+    private @Nullable DeliveryQueue dueQueue(Flow flow, Predicate<PartitionKey> wanted) {
+        DeliveryQueue retries = first(flow.retries.values(), wanted);
+        DeliveryQueue oldest = first(flow.oldestFirst.values(), wanted);
+        return retries == null || (oldest != null && oldest.isDueBefore(retries)) ? oldest : retries;
+    }
+
+    private @Nullable DeliveryQueue first(Collection<DeliveryQueue> queues, Predicate<PartitionKey> wanted) {
+        for (DeliveryQueue queue : queues) {
+            if (wanted.test(queue.source.partition) && readable.test(queue.first())) {
+                return queue;
             }
         }
         return null;
@@ -148,7 +161,8 @@ final class FairScheduler {
      * While other messages of the level are deliverable, isolated deliveries alternate with normal ones. Otherwise,
      * many isolated retries would hold up the other messages of their flow, and the lower levels that have credit.
      */
-    @Nullable MessageRange nextIsolated() {
+    @Nullable
+    MessageRange nextIsolated() {
         Predicate<PartitionKey> anywhere = reachable.or(servedElsewhere);
         if (index.hasJustIsolated()
                 && index.levels.stream()
@@ -172,7 +186,7 @@ final class FairScheduler {
                         .filter(it -> reachable.test(it.getKey()))
                         .map(it -> it.getValue().first())
                         .filter(readable)
-                        .min(Comparator.naturalOrder());
+                        .min(MessageRange.BY_PLACE);
                 if (oldest.isPresent()) {
                     return oldest.get();
                 }
@@ -184,7 +198,7 @@ final class FairScheduler {
 
     private @Nullable Flow firstReady(Level level, Predicate<PartitionKey> wanted) {
         return level.ready.stream()
-                .filter(flow -> oldest(flow, wanted) != null)
+                .filter(flow -> dueQueue(flow, wanted) != null)
                 .findFirst()
                 .orElse(null);
     }
@@ -236,8 +250,9 @@ final class FairScheduler {
             yields = walk.yields();
         }
         index.setHasJustIsolated(index.hasJustIsolated() && batch.isEmpty());
-        if (batch.acceptsKeyRuns()) {
-            addSuccessors(batch);
+        if (batch.acceptsKeyRuns() && !batch.isPoll()) {
+            // A member handles different keys in parallel, so all of those have come first.
+            addSuccessors(batch, batch.chosen);
         }
         // take() has counted these messages as leased, to enforce fairness.max.leases within the batch. Undo that,
         // because the caller's transition to LEASED counts them again.
@@ -245,16 +260,12 @@ final class FairScheduler {
         batch.duplicates.forEach(message -> index.countLease(message, -1));
     }
 
-    /**
-     * Fills the rest of a batch with later messages of its keys, one for each key in turn. All deliverable messages
-     * have come first, because those can be handled in parallel.
-     */
-    private void addSuccessors(LeaseBatch batch) {
+    /** Fills the rest of a batch with the messages that follow some chosen ones, one for each key in turn. */
+    private void addSuccessors(LeaseBatch batch, List<MessageRange> firsts) {
         record OpenRun(List<MessageRange> messages, Iterator<MessageRange> later) {}
 
-        batch.startSuccessors();
         Queue<OpenRun> open = new ArrayDeque<>();
-        for (MessageRange first : batch.isFull() ? List.<MessageRange>of() : batch.chosen) {
+        for (MessageRange first : batch.isFull() ? List.<MessageRange>of() : firsts) {
             if (KeyRuns.mayStartWith(first, batch.isPoll())) {
                 open.add(new OpenRun(new ArrayList<>(List.of(first)), batch.laterWithKeyOf(first)));
             }
@@ -278,8 +289,7 @@ final class FairScheduler {
      */
     private void creditLevelsBelow(int top, int served) {
         int[] waiting = IntStream.range(0, top)
-                .filter(number -> index.levels.get(number).deliverable() > 0
-                        || !index.levels.get(number).readyToIsolate.isEmpty())
+                .filter(number -> index.levels.get(number).hasMessages())
                 .toArray();
         int weights = IntStream.of(waiting).sum() + waiting.length;
         for (int number : waiting) {
@@ -293,15 +303,23 @@ final class FairScheduler {
     private int serve(Walk walk, int countMax, LeaseBatch batch) {
         Level level = walk.level;
         int served = 0;
-        while (served < countMax && !batch.isFull()) {
-            ReadAhead source = walk.next();
-            if (source == null) {
+        // The worker of a poll handles its messages one after another, and holds their keys meanwhile. As in SQS, it
+        // therefore gets all that fits of one key before it gets another, which leaves the other keys to other workers.
+        boolean fillsByKey = batch.isPoll() && batch.acceptsKeyRuns();
+        while (served < countMax && batch.roomForKeys() > 0) {
+            DeliveryQueue queue = walk.next();
+            if (queue == null) {
                 break;
             }
-            int quantum = Math.max(1, countMax / Math.min(FLOWS_PER_REQUEST, level.ready.size()));
+            int quantum = fillsByKey ? 1 : Math.max(1, countMax / Math.min(FLOWS_PER_REQUEST, level.ready.size()));
             int roomBefore = batch.room();
-            take(source, Math.min(quantum, countMax - served), batch);
-            charge(source, roomBefore - batch.room());
+            int chosenBefore = batch.chosen.size();
+            take(queue, Math.min(Math.min(quantum, countMax - served), batch.roomForKeys()), batch);
+            charge(queue.source, roomBefore - batch.room());
+            if (fillsByKey) {
+                addSuccessors(batch, batch.chosen.subList(chosenBefore, batch.chosen.size()));
+            }
+            queue.endTurn(roomBefore - batch.room());
             served += roomBefore - batch.room();
         }
         return served;
@@ -321,14 +339,15 @@ final class FairScheduler {
                         + 2L * deliveries * flow.partitions.size()));
     }
 
-    private void take(ReadAhead source, int countMax, LeaseBatch batch) {
-        for (int taken = 0; source.flow.isReady() && !source.deliverable.isEmpty(); ) {
-            MessageRange next = batch.isProbe ? source.deliverable.last() : source.deliverable.first();
-            MessageRange added = batch.add(next, Math.min(countMax - taken, index.freeLeases(source.flow)));
+    private void take(DeliveryQueue queue, int countMax, LeaseBatch batch) {
+        Flow flow = queue.source.flow;
+        for (int taken = 0; flow.isReady() && !queue.isEmpty(); ) {
+            MessageRange next = batch.isProbe ? queue.last() : queue.first();
+            MessageRange added = batch.add(next, Math.min(countMax - taken, index.freeLeases(flow)));
             if (added == null) {
                 return;
             }
-            index.setDeliverable(added, false);
+            index.setQueued(added, false);
             index.countLease(added, 1);
             taken += added.size();
         }

@@ -23,7 +23,8 @@ import java.util.Set;
  * attempts are separate. A message that crashes its consumers thus cannot turn the later ones into dead letters.
  *
  * <p>The run of a <i>poll</i> follows Amazon SQS instead. It may have retries, and its leases are independent: they
- * are not stored as successors, and end in any order. {@link MessageIndex} blocks the key until the last one has ended.
+ * are not stored as successors, and end in any order. A message that returns is available at once if it is the oldest
+ * unfinished one of its key, even while later ones are still leased.
  */
 final class KeyRuns {
     private KeyRuns() {}

@@ -80,7 +80,12 @@ final class LeaseBatch {
      * the batch, so the room can fall by more than the number of added messages.
      */
     int room() {
-        return Math.min(countMax, Math.min(keysMax, request.getMessagesMax())) - size;
+        return Math.min(countMax, request.getMessagesMax()) - size;
+    }
+
+    /** Returns how many more messages fit, apart from the successors of key runs. */
+    int roomForKeys() {
+        return isClosed ? 0 : Math.min(room(), keysMax - chosen.size());
     }
 
     /** Returns how many more messages of a partition the caller may add. */
@@ -89,7 +94,8 @@ final class LeaseBatch {
     }
 
     /** Adds the first messages of a range, and returns them as a range of their own. Returns null if none is added. */
-    @Nullable MessageRange add(MessageRange range, int wanted) {
+    @Nullable
+    MessageRange add(MessageRange range, int wanted) {
         int limit = Math.min(Math.min(wanted, room()), freeLeases(range.partition()));
         if (limit <= 0 && !completesBatch(range.stored)) {
             return null;
@@ -115,14 +121,9 @@ final class LeaseBatch {
         return added;
     }
 
-    /** Limits the number of messages until {@link #startSuccessors}. */
+    /** Limits the number of messages, apart from the successors of key runs. */
     void limitKeys(int count) {
         keysMax = count;
-    }
-
-    /** Lets the successors of key runs use the rest of the request's limit. */
-    void startSuccessors() {
-        keysMax = Integer.MAX_VALUE;
     }
 
     /**

@@ -226,7 +226,7 @@ public final class LeaseManager {
 
     private boolean mayLease() {
         FlowIndex flows = state.index().flows;
-        return flows.deliverableCount() + flows.isolatedCount() > 0 && allowance() > 0;
+        return flows.queuedCount() + flows.isolatedCount() > 0 && allowance() > 0;
     }
 
     /** Forgets a request that the runtime has responded to, because its wait has timed out. */
@@ -383,7 +383,7 @@ public final class LeaseManager {
         if (batch.acceptsKeyRuns()) {
             // A key stays with its consumer for a whole run, so the other waiting consumers must get keys too.
             int members = waiters.memberCountWith(request.memberId());
-            batch.limitKeys(Math.max(1, (state.index().flows.deliverableCount() + members - 1) / members));
+            batch.limitKeys(Math.max(1, (state.index().flows.queuedCount() + members - 1) / members));
         }
         Predicate<PartitionKey> takes = partition -> selection.includes(partition) && batch.freeLeases(partition) > 0;
         FairScheduler scheduler = scheduler(selection, takes, readFailures::isReadable);

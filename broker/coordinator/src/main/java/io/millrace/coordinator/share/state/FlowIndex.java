@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
  * The tracked messages of a group by flow, which is a level and a fairness key. A group without these settings has one
  * flow. The index is a part of {@link MessageIndex}, and holds the counters of {@code FairScheduler}. It is not stored,
  * so after a failover all flows count as equally served. All counts are in messages.
+ *
+ * <p>A message that can be leased is <i>deliverable</i> if it comes from a scan, and a <i>retry</i> if it has returned
+ * from a lease. Only the deliverable messages are the read-ahead, so retries cannot keep the group from scanning.
  */
 public final class FlowIndex {
     /** The heap of a {@link ReadAhead}, in tracked messages. */
@@ -42,7 +45,7 @@ public final class FlowIndex {
     }
 
     public static final class Level {
-        /** The flows that have a deliverable message and may lease it, least served first. */
+        /** The flows that have a deliverable message or a retry and may lease it, least served first. */
         public final NavigableSet<Flow> ready = new TreeSet<>();
         /** The same for the retries that must be delivered alone. */
         public final NavigableSet<Flow> readyToIsolate = new TreeSet<>();
@@ -55,6 +58,7 @@ public final class FlowIndex {
         double credit;
 
         int deliverable;
+        int retries;
         int flows;
 
         public long virtualTime() {
@@ -77,6 +81,11 @@ public final class FlowIndex {
             return deliverable;
         }
 
+        /** Returns whether the level has a deliverable message or a retry. */
+        public boolean hasMessages() {
+            return deliverable + retries > 0 || !readyToIsolate.isEmpty();
+        }
+
         public int flows() {
             return flows;
         }
@@ -88,7 +97,10 @@ public final class FlowIndex {
         final long id;
         public final Map<PartitionKey, ReadAhead> partitions = new TreeMap<>();
         /** The partitions with deliverable messages, by the sequence of the oldest. */
-        public final NavigableMap<Long, ReadAhead> oldestFirst = new TreeMap<>();
+        public final NavigableMap<Long, DeliveryQueue> oldestFirst = new TreeMap<>();
+
+        /** The partitions with retries, starting with the one whose retry has waited longest. */
+        public final NavigableMap<Long, DeliveryQueue> retries = new TreeMap<>();
         /** The retries that must be delivered alone. They do not count as deliverable. */
         public final Map<PartitionKey, NavigableSet<MessageRange>> isolated = new TreeMap<>();
         /** Rises by one with each delivery. It must not change while the flow is in a set of its level. */
@@ -115,13 +127,16 @@ public final class FlowIndex {
             return deliverable;
         }
 
+        private boolean hasMessages() {
+            return deliverable > 0 || !retries.isEmpty();
+        }
+
         public boolean isReady() {
             return isReady;
         }
 
         /**
-         * Returns how many messages wait for a backoff, for an idle member, for their record key, or to become dead
-         * letters.
+         * Returns how many messages wait for a retry, for their record key, or to become dead letters.
          */
         public int waiting() {
             return tracked - deliverable - leased;
@@ -142,8 +157,10 @@ public final class FlowIndex {
     public static final class ReadAhead {
         public final Flow flow;
         public final PartitionKey partition;
-        /** By sequence. */
-        public final MessageMap deliverable = new MessageMap();
+        private final DeliveryQueue deliverable;
+
+        /** Null until the first retry, because a group can have many flows. */
+        private @Nullable DeliveryQueue retries;
         /** The number of deliverable messages in each level of the partition. All its flows share this array. */
         private final int[] deliverableByLevel;
 
@@ -157,6 +174,15 @@ public final class FlowIndex {
             this.flow = flow;
             this.partition = partition;
             this.deliverableByLevel = deliverableByLevel;
+            this.deliverable = new DeliveryQueue(this, flow.oldestFirst);
+        }
+
+        private DeliveryQueue queueOf(MessageRange range) {
+            if (!range.isRetry()) {
+                return deliverable;
+            }
+            retries = retries == null ? new DeliveryQueue(this, flow.retries) : retries;
+            return retries;
         }
 
         public int deliverableCount() {
@@ -183,6 +209,7 @@ public final class FlowIndex {
     private final boolean classifies;
     private final int leasesMax;
     private int deliverableCount;
+    private int retryCount;
     private int isolatedCount;
     private int readAheadCount;
     private int flowCount;
@@ -253,38 +280,31 @@ public final class FlowIndex {
         readAhead.flow.key.tracked += change;
     }
 
-    /** Idempotent, like {@link #setIsolated}. */
-    public void setDeliverable(MessageRange range, boolean isDeliverable) {
+    /** Adds a range to its {@link DeliveryQueue}, or removes it. Idempotent, like {@link #setIsolated}. */
+    public void setQueued(MessageRange range, boolean isQueued) {
         ReadAhead readAhead = readAheadOf(range);
-        MessageMap ranges = readAhead.deliverable;
-        if (isDeliverable == (ranges.get(range.sequence()) != null)) {
+        if (!readAhead.queueOf(range).set(range, isQueued)) {
             return;
         }
         Flow flow = readAhead.flow;
-        long oldest = ranges.isEmpty() ? Long.MAX_VALUE : ranges.first().sequence();
-        if (isDeliverable) {
-            ranges.put(range.sequence(), range);
+        int change = isQueued ? range.size() : -range.size();
+        if (range.isRetry()) {
+            levels.get(flow.level).retries += change;
+            retryCount += change;
         } else {
-            ranges.delete(range.sequence());
+            readAhead.deliverableCount += change;
+            readAhead.deliverableByLevel[flow.level] += change;
+            flow.deliverable += change;
+            levels.get(flow.level).deliverable += change;
+            deliverableCount += change;
         }
-        if (range.sequence() <= oldest) {
-            flow.oldestFirst.remove(oldest);
-            if (!ranges.isEmpty()) {
-                flow.oldestFirst.put(ranges.first().sequence(), readAhead);
-            }
-        }
-        int change = isDeliverable ? range.size() : -range.size();
-        readAhead.deliverableCount += change;
-        readAhead.deliverableByLevel[flow.level] += change;
-        flow.deliverable += change;
-        levels.get(flow.level).deliverable += change;
-        deliverableCount += change;
         refresh(flow);
     }
 
     void setIsolated(MessageRange range, boolean isWaiting) {
         Flow flow = readAheadOf(range).flow;
-        NavigableSet<MessageRange> ranges = flow.isolated.computeIfAbsent(range.partition(), absent -> new TreeSet<>());
+        NavigableSet<MessageRange> ranges =
+                flow.isolated.computeIfAbsent(range.partition(), absent -> new TreeSet<>(MessageRange.BY_PLACE));
         if (isWaiting ? ranges.add(range) : ranges.remove(range)) {
             int change = isWaiting ? range.size() : -range.size();
             flow.key.isolated += change;
@@ -323,7 +343,7 @@ public final class FlowIndex {
      */
     void onRetryDue(MessageRange range) {
         Flow flow = readAheadOf(range).flow;
-        if (flow.deliverable == 0 && flow.isolated.isEmpty()) {
+        if (!flow.hasMessages() && flow.isolated.isEmpty()) {
             setVirtualTime(flow, Math.max(flow.virtualTime, levels.get(flow.level).virtualTime));
         }
     }
@@ -345,7 +365,7 @@ public final class FlowIndex {
     private void refresh(Flow flow) {
         setReady(
                 flow,
-                flow.deliverable > 0 && freeLeases(flow) > 0,
+                flow.hasMessages() && freeLeases(flow) > 0,
                 !flow.isolated.isEmpty() && flow.key.leased < leasesMax);
     }
 
@@ -394,6 +414,11 @@ public final class FlowIndex {
     public int deliverableCount(PartitionKey partition, int level) {
         int[] counts = deliverableByLevel.get(partition);
         return counts == null ? 0 : counts[level];
+    }
+
+    /** Returns the number of deliverable messages and retries, without the isolated ones. */
+    public int queuedCount() {
+        return deliverableCount + retryCount;
     }
 
     public int flowCount() {

@@ -24,8 +24,7 @@ import org.jspecify.annotations.Nullable;
  * state.
  *
  * <p>With key ordering, an available message is deliverable only if it is the oldest unfinished one of its key. A
- * message that is leased, waits for a retry or is becoming a dead letter therefore blocks exactly its own key. The
- * leases in the key run of a poll end in any order, so each of them blocks the earlier messages of its key too.
+ * message that is leased, waits for a retry or is becoming a dead letter therefore blocks exactly its own key.
  */
 public final class MessageIndex {
 
@@ -58,12 +57,10 @@ public final class MessageIndex {
     /** The tracked messages of each key hash, by sequence. Empty without key ordering. */
     private final Map<Long, ArrayDeque<MessageRange>> byKey = new HashMap<>();
 
-    /** The number of leases that polls hold, for each key hash in {@link #byKey}. */
-    private final Map<Long, Integer> polledLeasesByKey = new HashMap<>();
-
     private final Map<String, Set<MessageRange>> endedLeasesByMember = new HashMap<>();
 
     private final ShareSettings settings;
+    private long nextRetryNumber = 1;
 
     MessageIndex(ShareSettings settings) {
         this.settings = settings;
@@ -151,6 +148,7 @@ public final class MessageIndex {
         long dueMillis = message.dueMillis;
         long leasedAtMillis = message.leasedAtMillis;
         message.dueMillis = Long.MAX_VALUE; // It is not scheduled in this index yet.
+        message.retryNumber = 0;
 
         redrivenCount += message.stored.getDeadLetterTopicId() == 0 ? 0 : 1;
         flows.add(message);
@@ -162,9 +160,6 @@ public final class MessageIndex {
         if (message.status() == Status.LEASED && dueMillis != Long.MAX_VALUE) {
             message.leasedAtMillis = leasedAtMillis;
             timers.schedule(message, dueMillis);
-        }
-        if (message.delivery.getIsPolled()) {
-            updateOldestWithKeyOf(message);
         }
     }
 
@@ -183,27 +178,17 @@ public final class MessageIndex {
     }
 
     void transition(MessageRange message, StoredDelivery delivery, long nowMillis) {
-        boolean wasPolled = message.delivery.getIsPolled();
         unlink(message);
         message.delivery = delivery;
+        message.retryNumber = 0;
+        if (message.status() == Status.AVAILABLE && delivery.getCount() > 0) {
+            message.retryNumber = nextRetryNumber;
+            nextRetryNumber += message.size();
+        }
         link(message, nowMillis);
         if (message.status() == Status.FINISHED) {
             forget(message, nowMillis);
-        } else if (wasPolled) {
-            updateOldestWithKeyOf(message);
         }
-    }
-
-    /** Blocks or unblocks the oldest message of a key, after a lease of a poll has started or ended. */
-    private void updateOldestWithKeyOf(MessageRange message) {
-        ArrayDeque<MessageRange> sameKey = withKeyOf(message);
-        if (sameKey != null && sameKey.getFirst().status() == Status.AVAILABLE) {
-            setDeliverable(sameKey.getFirst(), !isKeyPolled(message));
-        }
-    }
-
-    private boolean isKeyPolled(MessageRange message) {
-        return !polledLeasesByKey.isEmpty() && polledLeasesByKey.containsKey(message.stored.getKeyHash());
     }
 
     private void forget(MessageRange message, long nowMillis) {
@@ -232,7 +217,7 @@ public final class MessageIndex {
         switch (message.status()) {
             case AVAILABLE -> {
                 ArrayDeque<MessageRange> sameKey = withKeyOf(message);
-                if (sameKey == null || (sameKey.getFirst().equals(message) && !isKeyPolled(message))) {
+                if (sameKey == null || sameKey.getFirst().equals(message)) {
                     setDeliverable(message, true);
                 }
                 timers.schedule(message, expiryMillis);
@@ -282,7 +267,7 @@ public final class MessageIndex {
         if (settings.isIsolated(message.delivery, 1)) {
             flows.setIsolated(message, isDeliverable);
         } else {
-            flows.setDeliverable(message, isDeliverable);
+            flows.setQueued(message, isDeliverable);
         }
     }
 
@@ -312,10 +297,6 @@ public final class MessageIndex {
     private void countLease(MessageRange range, int sign) {
         leaseCount += sign * range.size();
         flows.countLease(range, sign);
-        if (range.delivery.getIsPolled() && withKeyOf(range) != null) {
-            polledLeasesByKey.merge(
-                    range.stored.getKeyHash(), sign, (old, added) -> old + added == 0 ? null : old + added);
-        }
         if (settings.isIsolated(range.delivery, 0)) {
             lastAttemptsByMember.merge(
                     range.delivery.getMemberId(), sign, (old, added) -> old + added == 0 ? null : old + added);

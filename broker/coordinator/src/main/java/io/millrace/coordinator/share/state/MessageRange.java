@@ -8,6 +8,7 @@ import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.node.capacity.StateBytes;
 import io.millrace.protocol.PartitionKey;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -26,6 +27,10 @@ public final class MessageRange implements Comparable<MessageRange> {
     /** Limits the work of splitting a range for each of its messages. */
     public static final int SIZE_MAX = 256;
 
+    /** The order of delivery in a set that has both retries and other messages. The retries come last. */
+    public static final Comparator<MessageRange> BY_PLACE =
+            Comparator.comparing(MessageRange::isRetry).thenComparingLong(MessageRange::place);
+
     /** The constant fields of each message. Ignore their delivery fields: {@link #delivery} is the current state. */
     public final List<StoredShareMessage> messages;
     /** The first message. */
@@ -37,9 +42,11 @@ public final class MessageRange implements Comparable<MessageRange> {
     long dueMillis = Long.MAX_VALUE;
 
     // The neighbors with the same due time.
-    @Nullable MessageRange older;
+    @Nullable
+    MessageRange older;
 
-    @Nullable MessageRange newer;
+    @Nullable
+    MessageRange newer;
 
     // MessageIndex maintains the remaining fields.
 
@@ -47,6 +54,12 @@ public final class MessageRange implements Comparable<MessageRange> {
     long retryAtMillis;
     /** When a LEASED range was delivered or renewed. */
     long leasedAtMillis;
+
+    /**
+     * Numbers the messages from 1, in the order in which they became available again after a delivery. It is 0 for a
+     * range that has not done so since the index was built.
+     */
+    long retryNumber;
 
     FlowIndex.@Nullable ReadAhead readAhead;
 
@@ -111,6 +124,15 @@ public final class MessageRange implements Comparable<MessageRange> {
         return stored.getSequence();
     }
 
+    boolean isRetry() {
+        return retryNumber != 0;
+    }
+
+    /** Returns the position in a {@link DeliveryQueue}. A retry goes behind all other retries, however old it is. */
+    long place() {
+        return isRetry() ? retryNumber : sequence();
+    }
+
     public StoredDelivery.Status status() {
         return delivery.getStatus();
     }
@@ -167,6 +189,7 @@ public final class MessageRange implements Comparable<MessageRange> {
         MessageRange part = new MessageRange(messages.subList(from, until), delivery);
         part.dueMillis = dueMillis;
         part.leasedAtMillis = leasedAtMillis;
+        part.retryNumber = isRetry() ? retryNumber + from : 0;
         return part;
     }
 

@@ -399,7 +399,7 @@ public final class ShareGroupState {
             byStatus[Math.min(range.delivery.getStatusValue(), Status.FINISHED_VALUE)] += range.size();
         }
         FlowIndex flows = index().flows;
-        int schedulable = flows.deliverableCount() + flows.isolatedCount();
+        int schedulable = flows.queuedCount() + flows.isolatedCount();
         InvariantViolation.check(
                 IntStream.of(byStatus).sum() == trackedCount
                         && allTextBytes == textBytes

@@ -1049,12 +1049,18 @@ class ShareStateMachineTest {
         join(Map.of());
         failOver();
         produce(0, 2);
-        for (int i = 0; i < 5; i++) {
-            assertThat(acquire("a", 5)).containsExactly(1L);
+        List<Long> delivered = new ArrayList<>();
+        for (int i = 1; i <= 2 * 5; i++) {
+            delivered.addAll(acquire("a", 5));
+            assertThat(delivered).hasSize(i);
             assertThat(acquire("b", 5)).isEmpty();
-            settle("a", Action.RELEASE, 1);
+            settle("a", Action.RELEASE, delivered.getLast());
         }
-        assertThat(acquire("a", 5)).containsExactly(2L);
+        assertThat(delivered)
+                .containsOnly(1L, 2L)
+                .filteredOn(offset -> offset == 1)
+                .hasSize(5);
+        assertThat(acquire("a", 5)).isEmpty();
         assertThat(deadLetters).isEmpty();
     }
 
@@ -1632,22 +1638,24 @@ class ShareStateMachineTest {
     }
 
     @Test
-    void keyRunOfAPollEndsInAnyOrderAndBlocksItsKeyUntilThen() {
+    void keyRunOfAPollEndsInAnyOrderAndItsLeasesBlockTheLaterMessages() {
         send(ShareCommands.alter("g", Map.of("defaults", "sqs", "ordering", "key")));
         produce(1, 5);
         assertThat(poll("a", 4, 1_000)).containsExactly("0#1", "1#1", "2#1", "3#1");
 
         assertThat(settle("a", Action.ACKNOWLEDGE, 2)).isTrue();
-        assertThat(renew("a", 3, 5_000)).isTrue();
+        assertThat(renew("a", 1, 5_000)).isTrue();
         assertThat(renew("a", 0, 0)).isTrue();
         advance(1_000);
+        assertThat(poll("c", 10, 1_000)).containsExactly("0#2");
+        assertThat(settle("c", Action.ACKNOWLEDGE, 0)).isTrue();
         assertThat(poll("b", 10, 1_000)).isEmpty();
         failOver();
         assertThat(poll("b", 10, 1_000)).isEmpty();
         assertThat(acquire("member", 10)).isEmpty();
         advance(5_000);
 
-        assertThat(poll("b", 10, 1_000)).containsExactly("0#2", "1#2", "3#2", "4#1");
+        assertThat(poll("b", 10, 1_000)).containsExactly("1#2", "3#2", "4#1");
     }
 
     @Test

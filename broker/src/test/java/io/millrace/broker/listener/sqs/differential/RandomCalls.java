@@ -222,7 +222,7 @@ final class RandomCalls {
         return bodies.stream().limit(1 + random.nextInt(5)).toList();
     }
 
-    /** Adds the later messages of the same groups. The scenario FifoOrder shows how the servers differ otherwise. */
+    /** Adds the later messages of the same groups. The scenario FifoOrder releases only a part of a group. */
     private List<String> withSuccessors(List<String> bodies) {
         return theirs.inFlight.values().stream()
                 .filter(later -> bodies.stream()
