@@ -86,6 +86,16 @@ def boto3_load(name, url, workers, send_options):
     return Load(name, lambda job: sqs.send_message(QueueUrl=url, MessageBody=job, **send_options), lambda: received[:])
 
 
+def celery_load():
+    """The sample's task always fails once and is retried. The brokers hold a delay, and the worker a countdown."""
+    options = itertools.cycle([{"countdown": 3}, {"DelaySeconds": 3}, {}])
+    return Load(
+        "Celery with retries, delays and countdowns",
+        lambda job: send_email.apply_async([job], **next(options)),
+        logged("celery.log", "Sent an email to"),
+    )
+
+
 def unfinished(url):
     names = ["ApproximateNumberOfMessages" + state for state in ("", "NotVisible", "Delayed")]
     return sum(map(int, sqs.get_queue_attributes(QueueUrl=url, AttributeNames=names)["Attributes"].values()))
@@ -104,7 +114,7 @@ fifo = boto3_load("boto3 with a FIFO queue", fifo_url, 1, {"MessageGroupId": "on
 loads = [
     fifo,
     boto3_load("boto3 with delays", standard_url, 3, {"DelaySeconds": 1}),
-    Load("Celery", send_email.delay, logged("celery.log", "Sent an email to")),
+    celery_load(),
     Load(
         "sqs-consumer",
         lambda job: sqs.send_message(QueueUrl=node_url, MessageBody=job),
