@@ -54,8 +54,7 @@ class TopicDefaultsInBrokerTest {
                     "flush.interval.ms", "2000",
                     "compression.type", "zstd",
                     "compression.threshold.bytes", "2048",
-                    "deduplication.window.ms", "120000",
-                    "deduplication.window.records", "100000");
+                    "deduplication.window.ms", "120000");
             assertThat(create(broker, "new")).isEqualTo(inherited);
 
             assertThat(messages.produce(records("new", 0, value(LARGE))).getFlushPolicy())

@@ -59,8 +59,8 @@ import org.jspecify.annotations.Nullable;
 public final class TopicSettings {
     /**
      * The deduplication window. A record is dropped if one with the same key and value, or with the same value of
-     * {@link #deduplicationHeader}, is among the partition's records of the last {@code windowMillis}, limited to the
-     * latest {@code windowRecords}.
+     * {@link #deduplicationHeader}, is among the partition's records of the last {@code windowMillis}. Unless the
+     * window is {@linkplain #deduplicatesByTime promised}, it is limited to the latest {@code windowRecords}.
      */
     public record Deduplication(long windowMillis, int windowRecords) {}
 
@@ -87,6 +87,10 @@ public final class TopicSettings {
     public static final long FLUSH_INTERVAL_MAX = 3_600_000;
     static final long DEFAULT_DEDUPLICATION_MILLIS = 120_000;
     private static final int DEFAULT_DEDUPLICATION_RECORDS = 100_000;
+
+    /** Keeps a window within the size of a snapshot. With a small heap, the limit on its memory applies first. */
+    private static final int DEFAULT_PROMISED_RECORDS = 10_000_000;
+
     private static final int RETENTION_GROUPS_MAX = 100;
     private static final long SEGMENT_BYTES_MAX = 1L << 30;
     private static final String INTERVAL = "interval";
@@ -383,6 +387,20 @@ public final class TopicSettings {
         return Optional.of(new Deduplication(millis, (int) records));
     }
 
+    /**
+     * Returns whether the topic promises the whole time of its deduplication window, and refuses records rather than
+     * forget one early. A topic that sets only the number of records has chosen to forget.
+     */
+    public boolean deduplicatesByTime() {
+        return deduplication().isPresent()
+                && (values.isSet(DEDUPLICATION_WINDOW_MS) || !values.isSet(DEDUPLICATION_WINDOW_RECORDS));
+    }
+
+    /** Returns the number of records at which a promised window refuses new ones. */
+    public int promisedRecordsMax() {
+        return (int) override(DEDUPLICATION_WINDOW_RECORDS).orElse(DEFAULT_PROMISED_RECORDS);
+    }
+
     /** Returns the header that identifies a record for deduplication, or empty if the topic names none. */
     public Optional<String> deduplicationHeader() {
         return values.isSet(DEDUPLICATION_HEADER) ? Optional.of(values.get(DEDUPLICATION_HEADER)) : Optional.empty();
@@ -415,10 +433,8 @@ public final class TopicSettings {
         if (flush().when() == FlushPolicy.When.INTERVAL) {
             all.put(FLUSH_INTERVAL_MS.name(), values.text(FLUSH_INTERVAL_MS));
         }
-        deduplication().ifPresent(window -> {
-            all.put(DEDUPLICATION_WINDOW_MS.name(), Long.toString(window.windowMillis()));
-            all.put(DEDUPLICATION_WINDOW_RECORDS.name(), Integer.toString(window.windowRecords()));
-        });
+        deduplication()
+                .ifPresent(window -> all.put(DEDUPLICATION_WINDOW_MS.name(), Long.toString(window.windowMillis())));
         return Collections.unmodifiableNavigableMap(all);
     }
 

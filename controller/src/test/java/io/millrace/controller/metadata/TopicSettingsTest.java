@@ -86,7 +86,7 @@ class TopicSettingsTest {
         assertThat(TopicSettings.DEFAULT.deduplication()).isEmpty();
         assertThat(TopicSettings.of(Map.of("deduplication.window.ms", "60000")).toMap())
                 .containsEntry("deduplication.window.ms", "60000")
-                .containsEntry("deduplication.window.records", "100000");
+                .doesNotContainKey("deduplication.window.records");
         assertThat(TopicSettings.of(Map.of("deduplication.window.records", "7")).deduplication())
                 .contains(new TopicSettings.Deduplication(120_000, 7));
     }

@@ -11,7 +11,8 @@ import java.util.function.LongUnaryOperator;
 
 /**
  * The decisions of a leader whose producer state is above its share. It evicts the oldest state, but never
- * recent state. If that is not enough, it refuses the writes that would add more. Pure, and not thread-safe.
+ * recent state or the hashes of a promised window. If that is not enough, it refuses the writes that would add more.
+ * Pure, and not thread-safe.
  *
  * <p>Ages count from the start of the term at the earliest, because an election is when clients retry old batches.
  * Only a leader that stops and starts again in the same process keeps its planner.
@@ -48,18 +49,23 @@ public final class EvictionPlanner {
         return Math.max(shareBytes, SHARE_BYTES_MIN);
     }
 
-    /** @param shareBytes see {@link ProducerMemory#shares} */
-    public Plan plan(ProducerState state, long shareBytes, long monotonicMillis) {
+    /**
+     * @param shareBytes see {@link ProducerMemory#shares}
+     * @param wallMillis the time on the clock of the deduplication window
+     */
+    public Plan plan(ProducerState state, long shareBytes, long monotonicMillis, long wallMillis) {
         long allowedBytes = allowedBytes(shareBytes);
         TransactionIndex transactions = state.transactions();
         long agedRetryOffset = retries.at(monotonicMillis);
         long agedMarkerOffset = markers.at(monotonicMillis);
-        long retryOffset = offsetToEvict(state.retryBytes(), allowedBytes, state::evictableRetryBytes, agedRetryOffset);
+        long promisedOffset = state.promisedOffset(wallMillis);
+        LongUnaryOperator retryBytesAt = offset -> state.evictableRetryBytes(offset, Math.min(offset, promisedOffset));
+        long retryOffset = offsetToEvict(state.retryBytes(), allowedBytes, retryBytesAt, agedRetryOffset);
         long markerOffset =
                 offsetToEvict(transactions.heapBytes(), allowedBytes, transactions::evictableBytes, agedMarkerOffset);
 
         Set<StateGrowth> refused = EnumSet.noneOf(StateGrowth.class);
-        if (state.retryBytes() - state.evictableRetryBytes(agedRetryOffset) > allowedBytes) {
+        if (state.retryBytes() - retryBytesAt.applyAsLong(agedRetryOffset) > allowedBytes) {
             refused.addAll(Set.of(StateGrowth.PRODUCER, StateGrowth.HASHES, StateGrowth.INTERNAL_PRODUCER));
         }
         if (transactions.heapBytes() - transactions.evictableBytes(agedMarkerOffset) > allowedBytes) {
@@ -72,7 +78,8 @@ public final class EvictionPlanner {
             refused.removeIf(StateGrowth::isContinuation);
         }
         boolean evicts = retryOffset != Eviction.NO_OFFSET || markerOffset != Eviction.NO_OFFSET;
-        return new Plan(evicts ? Optional.of(new Eviction(retryOffset, markerOffset)) : Optional.empty(), refused);
+        var eviction = new Eviction(retryOffset, markerOffset, Math.min(retryOffset, promisedOffset));
+        return new Plan(evicts ? Optional.of(eviction) : Optional.empty(), refused);
     }
 
     /**

@@ -14,23 +14,25 @@ import java.util.UUID;
  * Truncated entries are rolled back. Old records are evicted when the entries that expire them are committed. Time
  * comes from the digests in the log; only a leader's lookup uses the time of its proposal.
  *
- * <p>The hashes are kept in a ring buffer indexed by offset. It holds every record from the first hashed one on,
- * without gaps. Hash buckets chain through the ring from the newest record to the oldest:
+ * <p>A {@link HashSequence} holds every record from the first hashed one on, without gaps. Hash buckets chain through a
+ * ring of links, from the newest record to the oldest:
  *
  * <pre>
- * buckets   ┌──────────────────────┐         the slot of an offset is its low bits
+ * buckets   ┌──────────────────────┐         the slot of a position is its low bits
  *           │                      ▼
- * ring   [ a ] [ b ] [ c ] [ a ] [ d ]       32 bytes per record, at most tripled by spare capacity
+ * ring   [ a ] [ b ] [ c ] [ a ] [ d ]
  *          ▲_________________│ older
  * </pre>
  *
- * <p>If a header identifies the records, the window is <em>sparse</em>: it holds only the records that have a hash, and
- * stores the offset of each. The ring is therefore indexed by <em>position</em>. That is a record's offset in a dense
- * window, and a local counter in a sparse one.
+ * <p>If a header identifies the records, the window is <em>sparse</em>: it holds only the records that have a hash. A
+ * record's <em>position</em> is its offset in a dense window, and a local counter in a sparse one.
  */
 final class DedupWindow {
     /** A placeholder that is in no chain and so never matches. */
     private static final ContentHash UNKNOWN = ContentHash.NONE;
+
+    /** The time of an entry that has no digest. */
+    private static final long NO_TIME = 0;
 
     private static final int CAPACITY_MIN = 16;
     /** The null link. Links are slot numbers plus one. */
@@ -42,13 +44,10 @@ final class DedupWindow {
     static final int RECORD_BYTES = 3 * 8;
 
     /**
-     * The heap of a record: 32 bytes and the average spare capacity of the ring, twice. The second is the copy for a
-     * snapshot, which all replicas can take at the same time.
+     * The heap of a record: 34 bytes in the sequence, and 8 bytes of links with their average spare capacity, twice. The
+     * second is the copy for a snapshot, which all replicas can take at the same time.
      */
-    private static final int RECORD_HEAP_BYTES = 2 * 48;
-
-    /** Like {@link #RECORD_HEAP_BYTES}, with 8 more bytes for the offset. */
-    private static final int SPARSE_RECORD_HEAP_BYTES = 2 * 60;
+    private static final int RECORD_HEAP_BYTES = 64;
 
     /** The heap of a record that is not in the log yet: its hash, its entry in a map, and its part of the digest. */
     static final int PROPOSED_HEAP_BYTES = 128;
@@ -58,19 +57,13 @@ final class DedupWindow {
 
     private final DedupBounds bounds;
     private final boolean isSparse;
-    /** The offset of each record. Empty unless the window is sparse. */
-    private long[] offsets;
+    private HashSequence records = new HashSequence();
 
-    private long[] high;
-    private long[] low;
-    private long[] millis;
     /** The link to the next older record in the same bucket. */
     private int[] older;
     /** The link to the newest record in each bucket. */
     private int[] buckets;
 
-    private long first;
-    private long end;
     private long committedEnd;
     /** One mark per uncommitted entry. */
     private final ArrayDeque<Mark> uncommitted = new ArrayDeque<>();
@@ -84,10 +77,6 @@ final class DedupWindow {
     private DedupWindow(DedupBounds bounds, boolean isSparse) {
         this.bounds = bounds;
         this.isSparse = isSparse;
-        this.offsets = new long[isSparse ? CAPACITY_MIN : 0];
-        this.high = new long[CAPACITY_MIN];
-        this.low = new long[CAPACITY_MIN];
-        this.millis = new long[CAPACITY_MIN];
         this.older = new int[CAPACITY_MIN];
         this.buckets = new int[CAPACITY_MIN];
     }
@@ -102,18 +91,45 @@ final class DedupWindow {
         Long proposedAt = proposed.get(hash);
         if (proposedAt != null) {
             // The proposed records of a sparse window have no position yet, so they do not count toward its size.
-            return isSparse || nextOffset - proposedAt <= bounds.records()
+            return isSparse || !bounds.forgetsAfter(nextOffset - proposedAt)
                     ? OptionalLong.of(proposedAt)
                     : OptionalLong.empty();
         }
         OptionalLong found = latestPosition(hash);
-        if (found.isEmpty() || (isSparse ? end : nextOffset) - found.getAsLong() > bounds.records()) {
-            return OptionalLong.empty();
-        }
-        // A record stamped far in the future is also outside the window, because the clock was wrong then.
-        return Math.abs(nowMillis - millis[slot(found.getAsLong())]) <= bounds.millis()
-                ? OptionalLong.of(offsetOf(found.getAsLong()))
+        return found.isPresent()
+                        && !bounds.forgetsAfter((isSparse ? records.end() : nextOffset) - found.getAsLong())
+                        && isRecent(found.getAsLong(), nowMillis)
+                ? OptionalLong.of(records.offset(found.getAsLong()))
                 : OptionalLong.empty();
+    }
+
+    /** A record stamped far in the future is also outside the window, because the clock was wrong then. */
+    private boolean isRecent(long position, long nowMillis) {
+        return Math.abs(nowMillis - records.millis(position)) <= bounds.millis();
+    }
+
+    /** Returns whether a request must wait, because it has a new record, and the window cannot forget an old one. */
+    boolean refuses(List<ContentHash> hashes, long nextOffset, long nowMillis) {
+        long free = (long) bounds.records() - proposed.size();
+        return bounds.isPromised()
+                && (free <= 0 || (size() >= free && isRecent(records.end() - free, nowMillis)))
+                && hashes.stream()
+                        .anyMatch(hash -> !hash.equals(UNKNOWN)
+                                && find(hash, nextOffset, nowMillis).isEmpty());
+    }
+
+    /** Returns the offset from which the hashes must not be evicted, or {@link Long#MAX_VALUE} if all may be. */
+    long promisedOffset(long nowMillis) {
+        for (long position = records.first(); bounds.isPromised() && position < records.end(); position++) {
+            if (isRecent(position, nowMillis)) {
+                return records.offset(position);
+            }
+        }
+        return Long.MAX_VALUE;
+    }
+
+    boolean hasRecordsBefore(long offset) {
+        return size() > 0 && records.offset(records.first()) < offset;
     }
 
     /** Returns the offset of the newest known record with this hash, ignoring the window limits. */
@@ -123,12 +139,12 @@ final class DedupWindow {
             return OptionalLong.of(proposedAt);
         }
         OptionalLong found = latestPosition(hash);
-        return found.isPresent() ? OptionalLong.of(offsetOf(found.getAsLong())) : found;
+        return found.isPresent() ? OptionalLong.of(records.offset(found.getAsLong())) : found;
     }
 
     private OptionalLong latestPosition(ContentHash hash) {
         for (int slot = buckets[bucket(hash)]; slot != NONE; slot = older[slot - 1]) {
-            if (high[slot - 1] == hash.high() && low[slot - 1] == hash.low()) {
+            if (records.hash(positionAt(slot - 1)).equals(hash)) {
                 return OptionalLong.of(positionAt(slot - 1));
             }
         }
@@ -149,9 +165,8 @@ final class DedupWindow {
     /** Applies an uncommitted entry. An entry without hashes only advances the time. */
     void onAppended(long index, long atMillis, long baseOffset, List<ContentHash> hashes) {
         if (!hashes.isEmpty() && !isSparse) {
-            if (first == end) {
-                first = baseOffset;
-                end = baseOffset;
+            if (size() == 0) {
+                records.restartAt(baseOffset);
                 committedEnd = baseOffset;
             }
             requireEnd(baseOffset);
@@ -166,20 +181,19 @@ final class DedupWindow {
 
     /** Applies an entry whose records have no hashes. They never match, and count only in a dense window. */
     void onAppendedUnhashed(long index, long baseOffset, int count) {
-        long atMillis = 0;
-        while (count == 0 && first < end) { // The ring cannot span the gaps of an import, so it starts again.
+        long atMillis = NO_TIME;
+        while (count == 0 && size() > 0) { // The window cannot span the gaps of an import, so it starts again.
             removeEarliest();
         }
         if (isSparse) {
             mark(index, atMillis);
             return;
         }
-        if (first == end) {
-            first = baseOffset + count;
-            end = first;
+        if (size() == 0) {
+            records.restartAt(baseOffset + count);
         } else {
             requireEnd(baseOffset);
-            atMillis = millis[slot(end - 1)]; // their time is unknown too, so reuse the previous one
+            atMillis = records.millis(records.end() - 1); // their time is unknown too, so reuse the previous one
             for (int i = 0; i < count; i++) {
                 add(UNKNOWN, baseOffset + i, atMillis);
             }
@@ -189,50 +203,47 @@ final class DedupWindow {
 
     /** The end of an empty window is not recorded, because a truncation can leave it beyond the end of the log. */
     private void mark(long index, long atMillis) {
-        uncommitted.add(new Mark(index, first == end ? 0 : end, atMillis, Eviction.NO_OFFSET));
+        uncommitted.add(new Mark(index, size() == 0 ? 0 : records.end(), atMillis, Eviction.NO_OFFSET));
     }
 
     /** Applies an uncommitted {@link Eviction} entry, which takes effect when it is committed. */
     void onEviction(long index, long offset) {
-        uncommitted.add(new Mark(index, first == end ? 0 : end, 0, offset));
+        uncommitted.add(new Mark(index, size() == 0 ? 0 : records.end(), NO_TIME, offset));
     }
 
     /** Returns an estimate of the heap that the records take. */
     long heapBytes() {
-        return recordHeapBytes() * size() + (long) PROPOSED_HEAP_BYTES * proposed.size();
+        return (long) RECORD_HEAP_BYTES * size() + (long) PROPOSED_HEAP_BYTES * proposed.size();
     }
 
     /** Returns the part of {@link #heapBytes} that an eviction at this offset would free. */
     long evictableBytes(long offset) {
-        long from = first;
-        long to = end;
+        long from = records.first();
+        long to = records.end();
         while (from < to) { // a binary search for the first record that stays
             long middle = from + (to - from) / 2;
-            if (offsetOf(middle) < offset) {
+            if (records.offset(middle) < offset) {
                 from = middle + 1;
             } else {
                 to = middle;
             }
         }
-        return recordHeapBytes() * (from - first);
-    }
-
-    private long recordHeapBytes() {
-        return isSparse ? SPARSE_RECORD_HEAP_BYTES : RECORD_HEAP_BYTES;
+        return RECORD_HEAP_BYTES * (from - records.first());
     }
 
     boolean isSparse() {
         return isSparse;
     }
 
+    /** Returns whether each new record displaces an old one. */
     boolean isFull() {
-        return size() >= bounds.records();
+        return bounds.forgetsAfter(size() + 1L);
     }
 
     private void requireEnd(long baseOffset) {
-        if (baseOffset != end) {
+        if (baseOffset != records.end()) {
             throw new IllegalStateException(
-                    "broken invariant: records start at offset " + baseOffset + ", expected " + end);
+                    "broken invariant: records start at offset " + baseOffset + ", expected " + records.end());
         }
     }
 
@@ -242,7 +253,7 @@ final class DedupWindow {
         }
         long until =
                 uncommitted.isEmpty() ? committedEnd : uncommitted.getLast().end();
-        while (end > Math.max(first, until)) {
+        while (records.end() > Math.max(records.first(), until)) {
             removeLatest();
         }
     }
@@ -251,38 +262,40 @@ final class DedupWindow {
         while (!uncommitted.isEmpty() && uncommitted.getFirst().index() <= index) {
             Mark mark = uncommitted.removeFirst();
             committedEnd = mark.end();
-            while (first < committedEnd && (isUnknown(slot(first)) || isTooOld(mark))) {
+            while (records.first() < committedEnd && (records.hash(records.first()).equals(UNKNOWN) || isTooOld(mark))) {
                 removeEarliest();
             }
         }
-        if (high.length > CAPACITY_MIN && size() < high.length / 3) {
+        if (older.length > CAPACITY_MIN && size() < older.length / 3) {
             resize(Math.max(CAPACITY_MIN, 2 * Integer.highestOneBit(size())));
         }
     }
 
     private boolean isTooOld(Mark now) {
-        return offsetOf(first) < now.evictionOffset()
-                || now.end() - first > bounds.records()
-                || now.millis() - millis[slot(first)] > bounds.millis();
+        long ageMillis = now.millis() - records.millis(records.first());
+        // No number of records displaces a promised one, so one from a wrong clock would keep all later ones.
+        boolean isFromTheFuture = bounds.isPromised() && now.millis() != NO_TIME && -ageMillis > bounds.millis();
+        return hasRecordsBefore(now.evictionOffset())
+                || bounds.forgetsAfter(now.end() - records.first())
+                || ageMillis > bounds.millis()
+                || isFromTheFuture;
     }
 
     int size() {
-        return (int) (end - first);
+        return records.size();
     }
 
     /** Returns a copy as of the last committed entry. */
     DedupWindow committedCopy() {
         DedupWindow copy = new DedupWindow(bounds, isSparse);
-        copy.offsets = offsets.clone();
-        copy.high = high.clone();
-        copy.low = low.clone();
-        copy.millis = millis.clone();
+        long end = Math.clamp(committedEnd, records.first(), records.end());
+        copy.records = records.copyBefore(end);
         copy.older = older.clone();
         copy.buckets = buckets.clone();
-        copy.first = first;
-        copy.end = end;
         copy.committedEnd = committedEnd;
-        copy.onTruncated(Long.MIN_VALUE);
+        for (long position = records.end() - 1; position >= end; position--) {
+            copy.unchainNewest(records.hash(position), position);
+        }
         return copy;
     }
 
@@ -293,16 +306,17 @@ final class DedupWindow {
     void writeTo(ByteWriter to) {
         bounds.writeTo(to);
         if (!isSparse) {
-            to.put(size() == 0 ? 0 : first, 8); // An empty window's start depends on past truncations.
+            to.put(size() == 0 ? 0 : records.first(), 8); // An empty window's start depends on past truncations.
         }
         to.put(size(), 4);
-        for (long position = first; position < end; position++) {
-            to.put(high[slot(position)], 8);
-            to.put(low[slot(position)], 8);
+        for (long position = records.first(); position < records.end(); position++) {
+            ContentHash hash = records.hash(position);
+            to.put(hash.high(), 8);
+            to.put(hash.low(), 8);
             if (isSparse) {
-                to.put(offsetOf(position), 8);
+                to.put(records.offset(position), 8);
             }
-            to.put(millis[slot(position)], 8);
+            to.put(records.millis(position), 8);
         }
     }
 
@@ -311,65 +325,57 @@ final class DedupWindow {
         DedupWindow window =
                 new DedupWindow(bounds, isStoredSparse || bounds.header().isPresent());
         long nextOffset = isStoredSparse ? 0 : from.get(8);
-        window.first = nextOffset;
-        window.end = nextOffset;
+        window.records.restartAt(nextOffset);
         for (long remaining = from.count(RECORD_BYTES); remaining > 0; remaining--) {
             ContentHash hash = new ContentHash(from.get(8), from.get(8));
             long offset = isStoredSparse ? from.get(8) : nextOffset++;
             window.add(hash, offset, from.get(8));
         }
-        window.committedEnd = window.end;
+        window.committedEnd = window.records.end();
         return window;
     }
 
-    // Ring buffer
+    // Hash chains
 
     private void add(ContentHash hash, long offset, long atMillis) {
         if (isSparse && hash.equals(UNKNOWN)) {
             return;
         }
-        if (size() == high.length) {
-            resize(Math.multiplyExact(2, high.length));
+        if (size() == older.length) {
+            resize(Math.multiplyExact(2, older.length));
         }
-        int slot = slot(end++);
-        high[slot] = hash.high();
-        low[slot] = hash.low();
-        millis[slot] = atMillis;
-        if (isSparse) {
-            offsets[slot] = offset;
-        }
-        chain(slot);
+        records.add(hash, offset, atMillis);
+        chain(hash, records.end() - 1);
     }
 
-    private boolean isUnknown(int slot) {
-        return high[slot] == UNKNOWN.high() && low[slot] == UNKNOWN.low();
-    }
-
-    private void chain(int slot) {
-        if (isUnknown(slot)) {
-            return;
+    private void chain(ContentHash hash, long position) {
+        if (!hash.equals(UNKNOWN)) {
+            older[slot(position)] = buckets[bucket(hash)];
+            buckets[bucket(hash)] = slot(position) + 1;
         }
-        int bucket = bucket(new ContentHash(high[slot], low[slot]));
-        older[slot] = buckets[bucket];
-        buckets[bucket] = slot + 1;
     }
 
-    /** Removes the newest record, which is always the head of its chain. */
     private void removeLatest() {
-        int slot = slot(--end);
-        if (isUnknown(slot)) {
-            return;
+        unchainNewest(records.hash(records.end() - 1), records.end() - 1);
+        records.removeLast();
+    }
+
+    /** The newest record is always the head of its chain. */
+    private void unchainNewest(ContentHash hash, long position) {
+        if (!hash.equals(UNKNOWN)) {
+            buckets[bucket(hash)] = older[slot(position)];
         }
-        buckets[bucket(new ContentHash(high[slot], low[slot]))] = older[slot];
     }
 
     /** Removes the oldest record, which is always the tail of its chain. */
     private void removeEarliest() {
-        int slot = slot(first++);
-        if (isUnknown(slot)) {
+        int slot = slot(records.first());
+        ContentHash hash = records.hash(records.first());
+        records.removeFirst();
+        if (hash.equals(UNKNOWN)) {
             return;
         }
-        int bucket = bucket(new ContentHash(high[slot], low[slot]));
+        int bucket = bucket(hash);
         if (buckets[bucket] == slot + 1) {
             buckets[bucket] = NONE;
             return;
@@ -382,38 +388,20 @@ final class DedupWindow {
     }
 
     private void resize(int capacity) {
-        DedupWindow resized = new DedupWindow(bounds, isSparse);
-        resized.offsets = new long[isSparse ? capacity : 0];
-        resized.high = new long[capacity];
-        resized.low = new long[capacity];
-        resized.millis = new long[capacity];
-        resized.older = new int[capacity];
-        resized.buckets = new int[capacity];
-        resized.first = first;
-        resized.end = first;
-        for (long position = first; position < end; position++) {
-            int slot = slot(position);
-            resized.add(new ContentHash(high[slot], low[slot]), offsetOf(position), millis[slot]);
+        older = new int[capacity];
+        buckets = new int[capacity];
+        for (long position = records.first(); position < records.end(); position++) {
+            chain(records.hash(position), position);
         }
-        offsets = resized.offsets;
-        high = resized.high;
-        low = resized.low;
-        millis = resized.millis;
-        older = resized.older;
-        buckets = resized.buckets;
     }
 
     private int slot(long position) {
-        return (int) (position & (high.length - 1));
-    }
-
-    private long offsetOf(long position) {
-        return isSparse ? offsets[slot(position)] : position;
+        return (int) (position & (older.length - 1));
     }
 
     /** Returns the position of the record in an occupied slot. */
     private long positionAt(int slot) {
-        return first + (slot - first & (high.length - 1));
+        return records.first() + (slot - records.first() & (older.length - 1));
     }
 
     private int bucket(ContentHash hash) {

@@ -172,6 +172,8 @@ public final class ProducerState {
             return resolveRetry(original, recordCount, hashes);
         } else if (sequence != SequenceVerdict.Accepted.ACCEPTED) {
             return new WriteVerdict.Rejected(sequence);
+        } else if (window != null && window.refuses(hashes, nextOffset, nowMillis)) {
+            return new WriteVerdict.Rejected(SequenceVerdict.StateFull.STATE_FULL);
         }
         List<DuplicateRecord> duplicates =
                 window == null ? List.of() : proposeNew(window, hashes, nextOffset, nowMillis);
@@ -282,7 +284,7 @@ public final class ProducerState {
         producers.onEviction(index, eviction.retryOffset());
         transactions.onEviction(index, eviction);
         if (window != null) {
-            window.onEviction(index, eviction.retryOffset());
+            window.onEviction(index, eviction.hashOffset());
         }
     }
 
@@ -411,9 +413,19 @@ public final class ProducerState {
         return producers.heapBytes() + (window == null ? 0 : window.heapBytes());
     }
 
-    /** Returns the part of {@link #retryBytes} that an eviction with this {@link Eviction#retryOffset} would free. */
-    public long evictableRetryBytes(long offset) {
-        return producers.evictableBytes(offset) + (window == null ? 0 : window.evictableBytes(offset));
+    /** Returns the part of {@link #retryBytes} that an {@link Eviction} with these offsets would free. */
+    public long evictableRetryBytes(long retryOffset, long hashOffset) {
+        return producers.evictableBytes(retryOffset) + (window == null ? 0 : window.evictableBytes(hashOffset));
+    }
+
+    /** Returns the highest {@link Eviction#hashOffset} that keeps the promise of the deduplication window. */
+    public long promisedOffset(long nowMillis) {
+        return window == null ? Long.MAX_VALUE : window.promisedOffset(nowMillis);
+    }
+
+    /** Returns whether the deduplication window has a record before this offset. */
+    public boolean hasHashesBefore(long offset) {
+        return window != null && window.hasRecordsBefore(offset);
     }
 
     /** Returns the heap that the content hashes of this many records take while they are being proposed. */

@@ -45,7 +45,7 @@ public sealed interface SequenceVerdict {
      */
     record TooManyTransactions(boolean aborted, int limit) implements SequenceVerdict {}
 
-    /** The write would enlarge the producer state, for which a broker has no memory at the moment. */
+    /** The write would enlarge the producer state, but a broker's memory or the deduplication window is full. */
     enum StateFull implements SequenceVerdict {
         STATE_FULL
     }

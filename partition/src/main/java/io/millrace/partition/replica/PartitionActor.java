@@ -296,6 +296,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(RaftStatusReceived.class, handle(received -> status.onRaftStatus(received.status())))
                 .onMessage(RaftEventHandler.OffsetLookedUp.class, handle(this::onOffsetLookedUp))
                 .onMessage(ProducerStateManager.Event.class, handle(this::onProducerStateEvent))
+                .onMessage(PartitionCommand.ForgetHashes.class, handle(evictor::forgetHashes))
                 .onMessage(ProducerEvictor.Share.class, handle(evictor::onShare))
                 .onMessage(WriteHandler.OutOfOrderTimeout.class, handle(timeout -> writes.onOutOfOrderTimeout()))
                 .onMessageEquals(WriteHandler.LingerTimeout.INSTANCE, this::onLingerExpired)
@@ -648,6 +649,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         writes.onStopped(reason);
         reads.rejectAll();
         retention.abandonProposed();
+        evictor.abandonProposed();
         tiering.abandon();
         status.onStopped();
         leadership.reportLeader();

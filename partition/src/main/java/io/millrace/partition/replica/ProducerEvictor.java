@@ -1,5 +1,10 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.replica.api.PartitionCommand.ForgetHashes;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.producer.Eviction;
+import java.util.Optional;
+import java.util.ArrayList;
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.hosting.ReplicaContext;
 import io.millrace.partition.memory.EvictionPlanner;
@@ -20,18 +25,24 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The part of a replica that reports the size of its producer state to the broker's {@link ProducerMemory}. On a
- * leader, it also carries out the plans of an {@link EvictionPlanner}.
+ * leader, it also carries out the plans of an {@link EvictionPlanner}, and the requests to forget content hashes.
  */
 final class ProducerEvictor {
     /** The partition's current share, which the replica's actor must pass to {@link #onShare}. */
     record Share(long bytes, long monotonicMillis) implements ReplicaMessage {}
+
+    private static final int PENDING_REQUESTS_MAX = 1_024;
 
     private final ReplicaState state;
     private final ActorRef<RaftCommand> raft;
     private final ProducerStateManager producerState;
     private final WriteAdmission admission;
     private final LongSupplier monotonicMillis;
+    private final LongSupplier wallClockMillis;
     private final ProducerMemory.Account account;
+
+    /** The requests whose evictions are not committed yet. */
+    private final List<ForgetHashes> pending = new ArrayList<>();
 
     private List<Integer> brokers = List.of();
     /** Null unless the replica leads. */
@@ -51,6 +62,7 @@ final class ProducerEvictor {
         this.producerState = producerState;
         this.admission = admission;
         this.monotonicMillis = context.monotonicMillis();
+        this.wallClockMillis = context.wallClockMillis();
         this.account = account;
     }
 
@@ -60,6 +72,40 @@ final class ProducerEvictor {
         if (planner != null) {
             planner.onCommitted(state.offsets().highWatermark(), monotonicMillis.getAsLong());
         }
+        pending.removeIf(this::respondIfForgotten);
+    }
+
+    void forgetHashes(ForgetHashes request) {
+        long id = request.requestId();
+        String problem = state.problem();
+        if (problem != null) {
+            request.replyTo().tell(new PartitionReply.ReplicaFailed(id, problem));
+        } else if (!state.isServing()) {
+            request.replyTo().tell(new PartitionReply.NotLeader(id, state.leader()));
+        } else if (pending.size() >= PENDING_REQUESTS_MAX) {
+            request.replyTo().tell(new PartitionReply.Overloaded(id, PENDING_REQUESTS_MAX));
+        } else if (!respondIfForgotten(request)) {
+            pending.add(request);
+            propose(new Eviction(Eviction.NO_OFFSET, Eviction.NO_OFFSET, endOf(request)));
+        }
+    }
+
+    private long endOf(ForgetHashes request) {
+        return Math.min(request.offset(), state.offsets().highWatermark());
+    }
+
+    private boolean respondIfForgotten(ForgetHashes request) {
+        if (producerState.loadedState().hasHashesBefore(endOf(request))) {
+            return false;
+        }
+        request.replyTo().tell(new PartitionReply.Offsets(request.requestId(), state.logStartOffset(), state.offsets().highWatermark(), state.lastStableOffset(), Optional.empty()));
+        return true;
+    }
+
+    /** Fails the requests that wait for a commit. They are safe to repeat. */
+    void abandonProposed() {
+        pending.forEach(request -> request.replyTo().tell(new PartitionReply.OutcomeUnknown(request.requestId())));
+        pending.clear();
     }
 
     void onMembershipCommitted(Membership membership) {
@@ -71,22 +117,24 @@ final class ProducerEvictor {
         planner = state.isLeader() ? account.takePlanner() : null;
         account.setLedBrokers(state.isLeader() ? brokers : List.of());
         admission.refuse(Set.of());
+        abandonProposed();
     }
 
     void onShare(Share share) {
         if (planner == null || !state.isServing()) {
             return;
         }
-        EvictionPlanner.Plan plan = planner.plan(producerState.loadedState(), share.bytes(), share.monotonicMillis());
+        EvictionPlanner.Plan plan = planner.plan(producerState.loadedState(), share.bytes(), share.monotonicMillis(), wallClockMillis.getAsLong());
         admission.refuse(plan.refused());
         if (plan.eviction().isPresent() && proposedAtIndex != state.commitIndex()) {
             proposedAtIndex = state.commitIndex();
-            raft.tell(new RaftCommand.Propose(
-                    state.term(),
-                    WriteHandler.NO_PROPOSAL,
-                    EntryType.EVICTION,
-                    Payload.wrap(plan.eviction().get().toBytes())));
+            propose(plan.eviction().get());
         }
+    }
+
+    private void propose(Eviction eviction) {
+        raft.tell(new RaftCommand.Propose(
+                state.term(), WriteHandler.NO_PROPOSAL, EntryType.EVICTION, Payload.wrap(eviction.toBytes())));
     }
 
     void close() {

@@ -391,6 +391,33 @@ class ProducerMemoryTest {
     }
 
     @Test
+    void promisedWindowIsRefusedInsteadOfEvicted() {
+        long windowMillis = 10 * RETRY_AGE_MILLIS;
+        Partition partition =
+                new Partition(Optional.of(new DedupBounds(windowMillis, 1_000_000, Optional.empty(), true)));
+        IntStream.range(0, 1_000).forEach(producer -> partition.write(producer, 0));
+        pool.kind("topics").add("User:eve", POOL_BYTES);
+
+        settleAfter(2 * RETRY_AGE_MILLIS);
+        assertThat(partition.knows(0)).isFalse();
+        assertThat(partition.state.hasHashesBefore(1)).isTrue();
+        assertThat(partition.refused).contains(StateGrowth.HASHES);
+
+        settleAfter(windowMillis);
+        assertThat(partition.state.hasHashesBefore(1)).isFalse();
+        assertThat(partition.refused).isEmpty();
+    }
+
+    @Test
+    void evictionOfHashesAloneHasItsOwnFormat() {
+        Eviction eviction = new Eviction(Eviction.NO_OFFSET, Eviction.NO_OFFSET, 7);
+        byte[] stored = HexFormat.of().parseHex("02" + "ff".repeat(16) + "0000000000000007");
+
+        assertThat(eviction.toBytes()).isEqualTo(stored);
+        assertThat(Eviction.fromBytes(stored)).isEqualTo(eviction);
+    }
+
+    @Test
     void stateAgesWhileItsLeaderIsStopped() {
         Partition partition = new Partition(Optional.empty());
         IntStream.range(0, 2_000).forEach(producer -> partition.write(producer, 0));
@@ -476,7 +503,7 @@ class ProducerMemoryTest {
         }
 
         void onShare(long bytes, long millis) {
-            EvictionPlanner.Plan plan = planner.plan(state, bytes, millis);
+            EvictionPlanner.Plan plan = planner.plan(state, bytes, millis, millis);
             refused = plan.refused();
             plan.eviction().ifPresent(this::evict);
         }

@@ -160,9 +160,9 @@ class ProducerStateTest {
 
         assertThat(ids.propose(Optional.empty(), 2, contents("ab"), 1_005, now, SequencePolicy.STRICT))
                 .isEqualTo(new AlreadyWritten(-1, false, List.of(at(0, 1), at(1, 1_004))));
-        assertThat(ids.evictableRetryBytes(1)).isZero();
-        assertThat(ids.evictableRetryBytes(1_004)).isEqualTo(120);
-        assertThat(ids.evictableRetryBytes(1_005)).isEqualTo(240);
+        assertThat(ids.evictableRetryBytes(1, 1)).isZero();
+        assertThat(ids.evictableRetryBytes(1_004, 1_004)).isEqualTo(64);
+        assertThat(ids.evictableRetryBytes(1_005, 1_005)).isEqualTo(128);
 
         // A third id displaces the first.
         ids.onAppended(new LogUpdate.DigestUpdate(6, 1, new Digest(now, 1_005, contents("c"), List.of())));

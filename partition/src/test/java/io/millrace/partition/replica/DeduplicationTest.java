@@ -118,6 +118,21 @@ class DeduplicationTest {
     }
 
     @Test
+    void forgottenHashesStayForgottenAfterAFailover() {
+        try (ReplicaGroup group = group(MINUTE, 1, 2, 3)) {
+            LeaderObserved first = group.awaitLeader(0);
+            group.produce(ref(first), "a", "b");
+            TestProbe<PartitionReply> probe = kit.createTestProbe();
+            ref(first).tell(new PartitionCommand.ForgetHashes(1, 1, probe.getRef()));
+            probe.expectMessageClass(PartitionReply.Offsets.class, RaftFixtures.TIMEOUT);
+
+            group.stop(first.replica().brokerId());
+
+            assertProduced(group.produce(ref(group.awaitLeader(first.term())), "a", "b"), 2, at(1, 1));
+        }
+    }
+
+    @Test
     void concurrentDuplicatesAllGetTheSameOffset() {
         try (ReplicaGroup group = group(MINUTE, 1, 2, 3)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));

@@ -80,7 +80,9 @@ final class AssignmentTracker {
         Retention previousRetention = defaultRetention;
         metadata = next;
         defaultRetention = services.settings().get().retention();
-        boolean hasNewDefaults = !defaultRetention.equals(previousRetention);
+        // The feature level selects the kind of a deduplication window.
+        boolean isUpgraded = !previous.topics().isEmpty() && previous.featureLevel() != next.featureLevel();
+        boolean hasNewDefaults = isUpgraded || !defaultRetention.equals(previousRetention);
 
         Changes changes = new Changes(new ArrayList<>(), new ArrayList<>(), new HashSet<>(), new HashMap<>());
         for (TopicMetadata before : previous.topics().values()) {

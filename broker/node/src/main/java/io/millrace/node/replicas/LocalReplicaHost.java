@@ -1,5 +1,6 @@
 package io.millrace.node.replicas;
 
+import io.millrace.controller.metadata.FeatureRange;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.ChildFailed;
@@ -301,15 +302,24 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                         : topicSettings.flush(),
                 retention(topicSettings),
                 topic.minInSyncReplicas(id.partition(), topicSettings.minInSyncReplicas()),
-                topicSettings
-                        .deduplication()
-                        .map(window -> new DedupBounds(
-                                window.windowMillis(), window.windowRecords(), topicSettings.deduplicationHeader())),
+                dedupBounds(topicSettings),
                 compaction(topicSettings),
                 new SegmentPolicy(topicSettings.segmentBytes(), topicSettings.number(TopicSetting.SEGMENT_MS)),
                 tiering.policyOf(id, topic, topicSettings, retention(topicSettings)),
                 topic.gapsOf(id.partition()),
                 recoveryFor(topic.recoveryOf(id.partition())));
+    }
+
+    /** Release 4.0.0 promises no window, and all replicas must have the same bounds. */
+    private Optional<DedupBounds> dedupBounds(TopicSettings topic) {
+        boolean isPromised =
+                topic.deduplicatesByTime() && view.current().featureLevel() >= FeatureRange.RELEASE_5_LEVEL;
+        return topic.deduplication()
+                .map(window -> new DedupBounds(
+                        window.windowMillis(),
+                        isPromised ? topic.promisedRecordsMax() : window.windowRecords(),
+                        topic.deduplicationHeader(),
+                        isPromised));
     }
 
     /** A directory that has replaced the source's would start a second log in the same generation. */

@@ -247,6 +247,19 @@ public sealed interface PartitionRequest {
         }
     }
 
+    /** Shortens the deduplication window, as in {@link PartitionCommand.ForgetHashes}. */
+    record ForgetHashes(long offset) implements PartitionRequest {
+        @Override
+        public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {
+            return new PartitionCommand.ForgetHashes(requestId, offset, replyTo);
+        }
+
+        @Override
+        public boolean isChange() {
+            return true;
+        }
+    }
+
     /** Advances the log start offset, as in {@link PartitionCommand.DeleteRecords}. */
     record DeleteRecords(long offset) implements PartitionRequest {
         @Override

@@ -284,8 +284,9 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
                     new RequestError.Overloaded(
                             "a broker of " + target
                                     + " has no more producer_state_bytes for new producers, transactions"
-                                    + " or deduplication hashes. Retry later, reuse producers, or give the brokers more"
-                                    + " heap. If millrace.producer-state-heap-percent is set, raise it",
+                                    + " or deduplication hashes, or the deduplication window is full. Retry later, reuse"
+                                    + " producers, or give the brokers more heap. If deduplication.window.records or"
+                                    + " millrace.producer-state-heap-percent is set, raise it",
                             0));
         } else if (reply instanceof PartitionReply.DiskFull) {
             fail(request, new PartitionError.DiskFull(target.topic(), target.partition()));

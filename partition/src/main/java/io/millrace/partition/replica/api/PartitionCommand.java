@@ -257,6 +257,13 @@ public sealed interface PartitionCommand extends ReplicaMessage {
     }
 
     /**
+     * Removes the committed records before an offset from the deduplication window. It needs feature level 7. Replies:
+     * {@link PartitionReply.Offsets} once the change is committed, {@link PartitionReply.NotLeader},
+     * {@link PartitionReply.Overloaded}, {@link PartitionReply.OutcomeUnknown}, {@link PartitionReply.ReplicaFailed}.
+     */
+    record ForgetHashes(long requestId, long offset, ActorRef<PartitionReply> replyTo) implements Request {}
+
+    /**
      * Lists the producers that the leader tracks. Replies: {@link PartitionReply.Producers},
      * {@link PartitionReply.NotLeader}, {@link PartitionReply.ReplicaFailed}.
      *

@@ -41,6 +41,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
     private static final String CANCEL_FETCH = "fa";
     private static final String GET_OFFSETS = "o2";
     private static final String DELETE_RECORDS = "d";
+    private static final String FORGET_HASHES = "fh";
     private static final String GET_STATUS = "s";
     private static final String COORDINATE = "c";
     private static final String TRANSFER = "t";
@@ -101,6 +102,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             case PartitionReply.Fetched _ -> FETCHED;
             case PartitionCommand.GetOffsets _ -> GET_OFFSETS;
             case PartitionCommand.DeleteRecords _ -> DELETE_RECORDS;
+            case PartitionCommand.ForgetHashes _ -> FORGET_HASHES;
             case PartitionCommand.GetStatus _ -> GET_STATUS;
             case PartitionReply.Offsets _ -> OFFSETS;
             case PartitionCommand.Coordinate _ -> COORDINATE;
@@ -213,6 +215,9 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
         } else if (message instanceof PartitionCommand.DeleteRecords delete) {
             to.putLong(delete.requestId()).putLong(delete.offset());
             putRef(to, delete.replyTo());
+        } else if (message instanceof PartitionCommand.ForgetHashes forget) {
+            to.putLong(forget.requestId()).putLong(forget.offset());
+            putRef(to, forget.replyTo());
         } else if (message instanceof PartitionCommand.GetStatus get) {
             to.putLong(get.requestId());
             putRef(to, get.replyTo());
@@ -320,6 +325,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
                 yield new PartitionCommand.GetOffsets(id, getOptional(from), mode, getRef(from));
             }
             case DELETE_RECORDS -> new PartitionCommand.DeleteRecords(id, from.getLong(), getRef(from));
+            case FORGET_HASHES -> new PartitionCommand.ForgetHashes(id, from.getLong(), getRef(from));
             case GET_STATUS -> new PartitionCommand.GetStatus(id, getRef(from));
             case PRODUCED -> new PartitionReply.Produced(id, from.getLong(), from.getInt(), from.get() != 0);
             case PRODUCED_WITH_DUPLICATES ->

@@ -91,4 +91,12 @@ public final class PartitionStateMachine implements StateMachine {
     static ProducerState decodeState(Payload snapshot, Optional<DedupBounds> bounds) {
         return ProducerState.fromBytes(snapshot.toByteArray(), bounds);
     }
+
+    /** A promised window grows with the heap. The smallest heap of all replicas limits it to half of a large state. */
+    @Override
+    public int snapshotBytesMax() {
+        return bounds.filter(DedupBounds::isPromised).isPresent()
+                ? Snapshot.LARGE_STATE_BYTES_MAX
+                : Snapshot.STATE_BYTES_MAX;
+    }
 }

@@ -81,6 +81,7 @@ class ReplicaSerializerTest {
                 new PartitionCommand.GetOffsets(3, replies.getRef()),
                 new PartitionCommand.GetOffsets(3, OptionalLong.of(7), new ReadMode(false, true), replies.getRef()),
                 new PartitionCommand.GetStatus(4, replies.getRef()),
+                new PartitionCommand.ForgetHashes(7, 1L << 40, replies.getRef()),
                 new PartitionCommand.DeleteRecords(7, 1L << 40, replies.getRef()),
                 new PartitionCommand.TransferLeadership(4, OptionalInt.empty(), replies.getRef()),
                 new PartitionCommand.TransferLeadership(4, OptionalInt.of(2), replies.getRef()),
@@ -158,7 +159,7 @@ class ReplicaSerializerTest {
                 .distinct()
                 .toList();
         assertThat(String.join(" ", manifests))
-                .isEqualTo("O p pw pi rp4 ph f3 pt dp rdp dp2 rdp2 rs fa o2 s d t rt rtn c rc rp2 rp3 rf ro2 rn rr rl"
+                .isEqualTo("O p pw pi rp4 ph f3 pt dp rdp dp2 rdp2 rs fa o2 s fh d t rt rtn c rc rp2 rp3 rf ro2 rn rr rl"
                         + " ru rd ri rx");
     }
 
