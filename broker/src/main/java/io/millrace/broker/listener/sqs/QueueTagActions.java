@@ -1,5 +1,8 @@
 package io.millrace.broker.listener.sqs;
 
+import com.google.common.collect.Sets;
+import java.util.Collection;
+import java.util.Set;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.millrace.controller.setting.TextType;
 import io.millrace.protocol.v1.AlterTopicRequest;
@@ -17,8 +20,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The actions TagQueue, UntagQueue and ListQueueTags. All tags are one topic setting, so of two concurrent changes to a
- * queue's tags, one can overwrite the other.
+ * The actions TagQueue, UntagQueue and ListQueueTags. The tags are the elements of one topic setting. A change names
+ * only the elements that it adds and removes, so the controller keeps those of concurrent changes. If two of them add
+ * the same key, its last element counts.
  */
 final class QueueTagActions {
     private static final int TAGS_MAX = 50;
@@ -52,12 +56,16 @@ final class QueueTagActions {
                 SqsAction.query("ListQueueTags", ListQueueTagsRequest.class, this::listQueueTags));
     }
 
-    /** Validates all tags of a queue, and returns the value of {@code sqs.tags}. */
-    static String encode(Map<String, String> tags) {
-        if (tags.size() > TAGS_MAX) {
+    private static void checkCount(Set<String> keys) {
+        if (keys.size() > TAGS_MAX) {
             throw SqsParameters.invalid(
-                    "The queue would have " + tags.size() + " tags; the limit is " + TAGS_MAX + ".");
+                    "The queue would have " + keys.size() + " tags; the limit is " + TAGS_MAX + ".");
         }
+    }
+
+    /** Validates tags, and returns them as a value of {@code sqs.tags}. */
+    static String encode(Map<String, String> tags) {
+        checkCount(tags.keySet());
         tags.forEach((key, value) -> {
             if (!KEY.matcher(key).matches() || !VALUE.matcher(value).matches()) {
                 throw SqsParameters.invalid(
@@ -72,13 +80,18 @@ final class QueueTagActions {
                         .collect(Collectors.joining(","));
     }
 
+    private static Set<String> elementsOf(SqsQueue queue) {
+        return TextType.elements(queue.settings().getOrDefault(SqsQueue.TAGS, ""));
+    }
+
+    private static String keyOf(String element) {
+        return URLDecoder.decode(element.substring(0, element.indexOf('=')), StandardCharsets.UTF_8);
+    }
+
     private static Map<String, String> tagsOf(SqsQueue queue) {
         Map<String, String> tags = new TreeMap<>();
-        for (String tag : TextType.elements(queue.settings().getOrDefault(SqsQueue.TAGS, ""))) {
-            int separator = tag.indexOf('=');
-            tags.put(
-                    URLDecoder.decode(tag.substring(0, separator), StandardCharsets.UTF_8),
-                    URLDecoder.decode(tag.substring(separator + 1), StandardCharsets.UTF_8));
+        for (String tag : elementsOf(queue)) {
+            tags.put(keyOf(tag), URLDecoder.decode(tag.substring(tag.indexOf('=') + 1), StandardCharsets.UTF_8));
         }
         return tags;
     }
@@ -87,27 +100,38 @@ final class QueueTagActions {
         if (request.tags().isEmpty()) {
             throw SqsParameters.missing("Tags");
         }
-        return change(request.queueUrl(), tags -> tags.putAll(request.tags()), call);
+        return replace(request.queueUrl(), request.tags().keySet(), request.tags(), call);
     }
 
     private CompletionStage<?> untagQueue(UntagQueueRequest request, SqsCall call) {
         if (request.tagKeys().isEmpty()) {
             throw SqsParameters.missing("TagKeys");
         }
-        return change(request.queueUrl(), tags -> request.tagKeys().forEach(tags::remove), call);
+        return replace(request.queueUrl(), request.tagKeys(), Map.of(), call);
     }
 
-    private CompletionStage<?> change(@Nullable String queueUrl, Consumer<Map<String, String>> edit, SqsCall call) {
+    /** Removes the stored tags that have one of the keys, and adds others. */
+    private CompletionStage<?> replace(
+            @Nullable String queueUrl, Collection<String> keys, Map<String, String> added, SqsCall call) {
         return queues.current(QueueResolver.nameOf(queueUrl), call)
                 .thenComposeAsync(
                         queue -> {
-                            Map<String, String> tags = tagsOf(queue);
-                            edit.accept(tags);
+                            String appended = encode(added);
+                            if (!added.isEmpty()) {
+                                checkCount(Sets.union(tagsOf(queue).keySet(), added.keySet()));
+                            }
+                            Set<String> removed = elementsOf(queue);
+                            removed.removeIf(element -> !keys.contains(keyOf(element)));
+                            removed.removeAll(TextType.elements(appended));
                             var request = AlterTopicRequest.newBuilder()
                                     .setName(queue.name())
-                                    .setLeaderWaitMillis(0)
-                                    .putSettings(SqsQueue.TAGS, encode(tags));
-                            return admin.alterTopic(request.build(), call.caller());
+                                    .setLeaderWaitMillis(0);
+                            return admin.alterTopic(
+                                    request.build(),
+                                    Map.of(SqsQueue.TAGS, appended),
+                                    Map.of(SqsQueue.TAGS, String.join(",", removed)),
+                                    /* dryRun= */ false,
+                                    call.caller());
                         },
                         groups.executorOfCall())
                 .thenApply(altered -> SqsAction.NO_RESULT);
