@@ -12,6 +12,7 @@ import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.DynamicSettings;
 import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.controller.metadata.FifoTopics;
 import io.millrace.controller.metadata.InheritedSettings;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
@@ -319,6 +320,15 @@ final class ControllerDecisions {
         int added = partitions - topic.partitionCount();
         if (added > 0 && topic.hasInternalName()) {
             return invalid("request", "the partition count of the internal topic " + topic.name() + " cannot change");
+        }
+        // A standby must follow its primary.
+        if (added > 0
+                && FifoTopics.deduplicates(topic.name(), topic.effectiveSettings())
+                && metadata.role().acceptsWrites()) {
+            return invalid(
+                    "request",
+                    "cannot add partitions to the FIFO queue " + topic.name() + ", because its message groups would"
+                            + " move and lose their order; create a new topic with the partitions that you need");
         }
         if (added < 0 && !request.assignment().isEmpty()) {
             return invalid(

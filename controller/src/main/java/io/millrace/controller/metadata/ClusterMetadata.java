@@ -87,7 +87,7 @@ public record ClusterMetadata(
         brokers = Collections.unmodifiableNavigableMap(new TreeMap<>(brokers));
         draining = Collections.unmodifiableNavigableSet(new TreeSet<>(draining));
         if (!(topics instanceof TreePMap)) {
-            InheritedSettings defaults = InheritedSettings.of(brokerSettings);
+            InheritedSettings defaults = InheritedSettings.of(brokerSettings, featureLevel);
             NavigableMap<String, TopicMetadata> inheriting = new TreeMap<>(topics);
             inheriting.replaceAll((name, topic) -> topic.inheriting(defaults));
             topics = TreePMap.fromSortedMap(inheriting);
@@ -126,7 +126,7 @@ public record ClusterMetadata(
     }
 
     public InheritedSettings inheritedSettings() {
-        return InheritedSettings.of(brokerSettings);
+        return InheritedSettings.of(brokerSettings, featureLevel);
     }
 
     public Optional<TopicMetadata> topic(String name) {
@@ -373,7 +373,7 @@ public record ClusterMetadata(
         int level = brokers.isEmpty() ? Math.max(featureLevel, command.level()) : featureLevel;
         var registration =
                 new MetadataCommand.RegisterBroker(command.epoch(), clusterId, Optional.empty(), command.broker());
-        Applied applied = with(next -> next.featureLevel = level).register(registration);
+        Applied applied = withFeatureLevel(level).register(registration);
         return applied.result() instanceof MetadataResult.BrokerRegistered ? applied : reject(applied.result());
     }
 
@@ -557,7 +557,7 @@ public record ClusterMetadata(
             return rejectAsInvalid(
                     "cannot change the feature level from " + featureLevel + " to " + level + ": " + problem.get());
         }
-        ClusterMetadata after = with(next -> next.featureLevel = level);
+        ClusterMetadata after = withFeatureLevel(level);
         return new Applied(after, new MetadataResult.Changed(brokers.size()));
     }
 
@@ -668,6 +668,13 @@ public record ClusterMetadata(
         return with(next -> {
             next.brokerSettings = after;
             next.topics = new TreeMap<>(topics); // The topics in a plain map inherit the new defaults.
+        });
+    }
+
+    private ClusterMetadata withFeatureLevel(int level) {
+        return with(next -> {
+            next.featureLevel = level;
+            next.topics = new TreeMap<>(topics); // The defaults depend on the level.
         });
     }
 

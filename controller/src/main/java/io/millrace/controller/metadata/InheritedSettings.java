@@ -16,8 +16,9 @@ import java.util.stream.Collectors;
  * {@code topic.}, and apply to every topic that does not override them, including existing ones.
  *
  * @param values by the name of the topic setting
+ * @param hasFifoDefaults whether the defaults of {@link FifoTopics} apply too, which release 4.0.0 does not know
  */
-public record InheritedSettings(NavigableMap<String, String> values) {
+public record InheritedSettings(NavigableMap<String, String> values, boolean hasFifoDefaults) {
     public static final String PREFIX = "topic.";
 
     /** Kafka's settings with a broker default, except for those whose default is a broker setting of its own. */
@@ -37,7 +38,7 @@ public record InheritedSettings(NavigableMap<String, String> values) {
                 values.put(key.substring(PREFIX.length()), value);
             }
         });
-        return new InheritedSettings(values);
+        return new InheritedSettings(values, false);
     }
 
     /** Returns the stored form of a dynamic setting. Those that are not defaults for topics keep their units. */
@@ -45,8 +46,14 @@ public record InheritedSettings(NavigableMap<String, String> values) {
         return key.startsWith(PREFIX) ? TopicSetting.CATALOG.canonical(key.substring(PREFIX.length()), value) : value;
     }
 
-    static InheritedSettings of(DynamicSettings settings) {
-        return of(settings.overridesOf(OptionalInt.empty()));
+    static InheritedSettings of(DynamicSettings settings, int featureLevel) {
+        return new InheritedSettings(
+                of(settings.overridesOf(OptionalInt.empty())).values, featureLevel >= FeatureRange.RELEASE_5_LEVEL);
+    }
+
+    /** Returns false if {@link #applyTo} would certainly add nothing. */
+    boolean mayApplyTo(String topic) {
+        return !values.isEmpty() || FifoTopics.isFifo(topic);
     }
 
     /** Returns a topic's overrides with the defaults that apply to it. Internal topics inherit nothing. */
@@ -60,19 +67,22 @@ public record InheritedSettings(NavigableMap<String, String> values) {
             all.remove(TopicSetting.MESSAGE_TIMESTAMP_AFTER_MAX_MS.name());
             all.remove(TopicSetting.MESSAGE_TIMESTAMP_BEFORE_MAX_MS.name());
         }
+        if (hasFifoDefaults) {
+            all.putAll(FifoTopics.defaultsOf(topic, overrides));
+        }
         all.putAll(overrides);
         return all;
     }
 
     /** Returns why the cluster cannot change to these dynamic settings. No topic may get an invalid combination. */
     public static Optional<String> validate(DynamicSettings after, ClusterMetadata metadata) {
-        InheritedSettings changed = of(after);
+        InheritedSettings changed = of(after, metadata.featureLevel());
         if (after.byScope().entrySet().stream()
                 .anyMatch(scope -> scope.getKey().isPresent()
                         && !of(scope.getValue()).values.isEmpty())) {
             return Optional.of(
                     "all replicas of a topic need the same settings, so set a default for topics for all brokers");
-        } else if (changed.equals(of(metadata.brokerSettings()))) {
+        } else if (changed.equals(metadata.inheritedSettings())) {
             return Optional.empty();
         }
         return problemOf(changed.values)

@@ -12,14 +12,14 @@ import java.util.TreeMap;
  *
  * @param flushIntervalMillis 0 to fsync before each acknowledgement, otherwise the time between fsyncs
  * @param deduplication whether records are deduplicated by content, within the default window; compacted topics
- *     never are
+ *     and FIFO queues never are
  */
 public record TopicDefaults(long flushIntervalMillis, PlainRecordCompression compression, boolean deduplication) {
     /**
      * Returns the canonical settings plus the defaults that they do not override. Invalid settings are passed through,
      * for the controller to reject.
      */
-    public Map<String, String> applyTo(Map<String, String> written) {
+    public Map<String, String> applyTo(String topic, Map<String, String> written) {
         Map<String, String> requested = TopicSetting.CATALOG.canonical(written);
         Map<String, String> settings = new TreeMap<>(requested);
         boolean asksForFlush = requested.containsKey(TopicSetting.FLUSH_MESSAGES.name())
@@ -43,7 +43,10 @@ public record TopicDefaults(long flushIntervalMillis, PlainRecordCompression com
         }
         boolean isCompacted =
                 requested.getOrDefault(TopicSetting.CLEANUP_POLICY.name(), "").contains("compact");
-        if (deduplication && !isCompacted && !requested.containsKey(TopicSetting.DEDUPLICATION_WINDOW_RECORDS.name())) {
+        if (deduplication
+                && !isCompacted
+                && !FifoTopics.isFifo(topic)
+                && !requested.containsKey(TopicSetting.DEDUPLICATION_WINDOW_RECORDS.name())) {
             settings.putIfAbsent(
                     TopicSetting.DEDUPLICATION_WINDOW_MS.name(),
                     Long.toString(TopicSettings.DEFAULT_DEDUPLICATION_MILLIS));

@@ -127,7 +127,7 @@ public record TopicMetadata(
 
     /** Returns this instance if the defaults change nothing. */
     TopicMetadata inheriting(InheritedSettings defaults) {
-        NavigableMap<String, String> all = defaults.values().isEmpty() ? settings : defaults.applyTo(name, settings);
+        NavigableMap<String, String> all = defaults.mayApplyTo(name) ? defaults.applyTo(name, settings) : settings;
         return all.equals(effectiveSettings)
                 ? this
                 : new TopicMetadata(

@@ -15,7 +15,7 @@ class TopicDefaultsTest {
             new TopicDefaults(250, new PlainRecordCompression(Compression.ZSTD, 500), true);
 
     private static TopicSettings created(Map<String, String> requested) {
-        return TopicSettings.of(DEFAULTS.applyTo(requested));
+        return TopicSettings.of(DEFAULTS.applyTo("t", requested));
     }
 
     @Test
@@ -26,7 +26,7 @@ class TopicDefaultsTest {
 
     @Test
     void unconfiguredBrokerAddsNothing() {
-        assertThat(new TopicDefaults(0, PlainRecordCompression.DEFAULT, false).applyTo(Map.of()))
+        assertThat(new TopicDefaults(0, PlainRecordCompression.DEFAULT, false).applyTo("t", Map.of()))
                 .isEmpty();
     }
 

@@ -262,7 +262,8 @@ final class DedupWindow {
         while (!uncommitted.isEmpty() && uncommitted.getFirst().index() <= index) {
             Mark mark = uncommitted.removeFirst();
             committedEnd = mark.end();
-            while (records.first() < committedEnd && (records.hash(records.first()).equals(UNKNOWN) || isTooOld(mark))) {
+            while (records.first() < committedEnd
+                    && (records.hash(records.first()).equals(UNKNOWN) || isTooOld(mark))) {
                 removeEarliest();
             }
         }

@@ -1,14 +1,12 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.api.PartitionCommand.ForgetHashes;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.producer.Eviction;
-import java.util.Optional;
-import java.util.ArrayList;
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.hosting.ReplicaContext;
 import io.millrace.partition.memory.EvictionPlanner;
 import io.millrace.partition.memory.ProducerMemory;
+import io.millrace.partition.producer.Eviction;
+import io.millrace.partition.replica.api.PartitionCommand.ForgetHashes;
+import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.produce.WriteAdmission;
 import io.millrace.partition.replica.produce.WriteHandler;
 import io.millrace.partition.replica.replay.ProducerStateManager;
@@ -18,7 +16,9 @@ import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.runtime.RaftCommand;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -98,7 +98,13 @@ final class ProducerEvictor {
         if (producerState.loadedState().hasHashesBefore(endOf(request))) {
             return false;
         }
-        request.replyTo().tell(new PartitionReply.Offsets(request.requestId(), state.logStartOffset(), state.offsets().highWatermark(), state.lastStableOffset(), Optional.empty()));
+        request.replyTo()
+                .tell(new PartitionReply.Offsets(
+                        request.requestId(),
+                        state.logStartOffset(),
+                        state.offsets().highWatermark(),
+                        state.lastStableOffset(),
+                        Optional.empty()));
         return true;
     }
 
@@ -124,7 +130,8 @@ final class ProducerEvictor {
         if (planner == null || !state.isServing()) {
             return;
         }
-        EvictionPlanner.Plan plan = planner.plan(producerState.loadedState(), share.bytes(), share.monotonicMillis(), wallClockMillis.getAsLong());
+        EvictionPlanner.Plan plan = planner.plan(
+                producerState.loadedState(), share.bytes(), share.monotonicMillis(), wallClockMillis.getAsLong());
         admission.refuse(plan.refused());
         if (plan.eviction().isPresent() && proposedAtIndex != state.commitIndex()) {
             proposedAtIndex = state.commitIndex();

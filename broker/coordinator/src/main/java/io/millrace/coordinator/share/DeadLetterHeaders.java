@@ -22,6 +22,7 @@ public record DeadLetterHeaders(String group, String topic, int partition, long 
     private static final String ROUTE = "dlq.route";
     private static final String TOPIC = "dlq.original.topic";
     private static final String KAFKA_PREFIX = "__dlq.errors.";
+    private static final String FIRST_PREFIX = "__dlq.first.";
     private static final String RENAMED_PREFIX = "__dlq.original.";
     private static final List<String> NAMES = List.of(
             "dlq.consumer.group",
@@ -99,6 +100,7 @@ public record DeadLetterHeaders(String group, String topic, int partition, long 
         List<String> names = List.of("topic", "partition", "offset", "group", "delivery.count", "message");
         List<Object> values = List.of(topic, partition, offset, group, retryCount + 1, message);
         List<Header> headers = new ArrayList<>(original != null && copiesHeaders ? original.headers() : List.of());
+        keepFirstPosition(headers);
         headers.removeIf(header -> header.key().startsWith(KAFKA_PREFIX));
         for (int i = 0; i < names.size(); i++) {
             headers.add(new Header(
@@ -110,6 +112,17 @@ public record DeadLetterHeaders(String group, String topic, int partition, long 
                 original == null ? null : original.key(),
                 original == null ? null : original.value(),
                 headers);
+    }
+
+    /** Keeps the position of a message's first failure. SQS's id of the message can follow from it. */
+    private static void keepFirstPosition(List<Header> headers) {
+        for (String part : List.of("partition", "offset")) {
+            if (headers.stream().noneMatch(header -> header.key().equals(FIRST_PREFIX + part))) {
+                headers.replaceAll(header -> header.key().equals(KAFKA_PREFIX + part)
+                        ? new Header(FIRST_PREFIX + part, header.value())
+                        : header);
+            }
+        }
     }
 
     /**

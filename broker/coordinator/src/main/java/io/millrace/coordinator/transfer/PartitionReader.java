@@ -222,12 +222,21 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
 
     /** Also looks up the first record with this timestamp or a later one. */
     public CompletionStage<PartitionReply.Offsets> offsets(PartitionKey partition, OptionalLong timestampMillis) {
+        return askLeader(partition, new PartitionRequest.Offsets(timestampMillis, ReadMode.LEADER));
+    }
+
+    /** Makes a partition forget the ids of the records before an offset. It needs feature level 7. */
+    public CompletionStage<PartitionReply.Offsets> forgetHashes(PartitionKey partition, long offset) {
+        return askLeader(partition, new PartitionRequest.ForgetHashes(offset));
+    }
+
+    private CompletionStage<PartitionReply.Offsets> askLeader(PartitionKey partition, PartitionRequest request) {
         return CompletableFuture.completedFuture(partition)
                 .thenCompose(key -> gateway.send(
                                 topics.target(key)
                                         .orElseThrow(
                                                 () -> new TopicError.UnknownTopic("id " + key.topicId()).asException()),
-                                new PartitionRequest.Offsets(timestampMillis, ReadMode.LEADER),
+                                request,
                                 gateway.nowMillis() + ATTEMPT_TIMEOUT_MILLIS)
                         .response())
                 .thenApply(PartitionReply.Offsets.class::cast);

@@ -1,6 +1,5 @@
 package io.millrace.node.replicas;
 
-import io.millrace.controller.metadata.FeatureRange;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.ChildFailed;
@@ -10,6 +9,7 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import io.millrace.common.supervision.ComponentFailure;
 import io.millrace.controller.liveness.BrokerLiveness;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;

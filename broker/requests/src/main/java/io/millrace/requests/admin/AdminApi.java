@@ -213,7 +213,11 @@ public final class AdminApi {
 
     private CompletionStage<CreateTopicResponse> create(
             CreateTopicRequest request, boolean dryRun, RequestContext context) {
-        return create(request, settings.get().topicDefaults().applyTo(request.getSettingsMap()), dryRun, context);
+        return create(
+                request,
+                settings.get().topicDefaults().applyTo(request.getName(), request.getSettingsMap()),
+                dryRun,
+                context);
     }
 
     private CompletionStage<CreateTopicResponse> create(
@@ -595,10 +599,15 @@ public final class AdminApi {
         CompletionStage<?> current = linearizable
                 ? metadataReader.read(timeout(context).toMillis())
                 : CompletableFuture.completedFuture(name);
-        return current.thenApply(done -> topics.metadata()
-                .topic(name)
-                .filter(topic -> !topic.hasInternalName())
-                .map(topic -> new TopicSummary(name, topic.id(), topic.partitionCount(), topic.settings())));
+        return current.thenApply(done -> topics.metadata())
+                .thenApply(metadata -> metadata.topic(name)
+                        .filter(topic -> !topic.hasInternalName())
+                        .map(topic -> new TopicSummary(
+                                name,
+                                topic.id(),
+                                topic.partitionCount(),
+                                topic.effectiveSettings(),
+                                metadata.featureLevel())));
     }
 
     /**

@@ -61,6 +61,6 @@ public record TopicSettingValue(
 
     /** Describes the settings of a topic that is created with these overrides. */
     public static List<TopicSettingValue> ofNewTopic(String topic, Map<String, String> requested, LiveSettings live) {
-        return allOf(topic, live.get().topicDefaults().applyTo(requested), live.inheritedSettings(), live.get());
+        return allOf(topic, live.get().topicDefaults().applyTo(topic, requested), live.inheritedSettings(), live.get());
     }
 }

@@ -5,6 +5,9 @@ import static io.millrace.coordinator.share.protocol.ShareMessages.kafkaCommand;
 import static io.millrace.requests.group.GroupRequestValidator.check;
 import static io.millrace.requests.group.GroupRequestValidator.checkName;
 
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.controller.metadata.FifoTopics;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
@@ -132,9 +135,30 @@ public final class ShareOffsetsApi {
                     return cancelled
                             .thenComposeAsync(done -> endsOf(topic, caller), backend.executor())
                             .thenCompose(ends -> backend.writer(caller)
-                                    .send(command(group).setPurge(ends), backend.deadline(caller)))
+                                    .send(command(group).setPurge(ends), backend.deadline(caller))
+                                    .thenCompose(purged -> forgetIds(group, ends.build(), caller)))
                             .thenApply(done -> PurgeShareGroupResponse.getDefaultInstance());
                 });
+    }
+
+    /**
+     * Makes a FIFO queue accept the deduplication ids of its purged messages again, as SQS does. It follows the purge,
+     * so that a failure cannot let the duplicate of a remaining message through.
+     */
+    private CompletionStage<Void> forgetIds(String group, ShareCommand.StartOffsets ends, RequestContext caller) {
+        ShareCommand.SubscribedTopic topic = ends.getTopic();
+        ClusterMetadata metadata = backend.topics().metadata();
+        boolean isFifoQueue = metadata.topic(group)
+                .filter(it -> it.id() == topic.getId() && FifoTopics.deduplicates(group, it.effectiveSettings()))
+                .isPresent();
+        if (!isFifoQueue || metadata.featureLevel() < FeatureRange.RELEASE_5_LEVEL) {
+            return CompletableFuture.completedFuture(null);
+        }
+        return CompletableFuture.allOf(ends.getOffsetsMap().entrySet().stream()
+                .map(end -> backend.reader(caller)
+                        .forgetHashes(new PartitionKey(topic.getId(), end.getKey()), end.getValue())
+                        .toCompletableFuture())
+                .toArray(CompletableFuture<?>[]::new));
     }
 
     /** Looks the group up first, so that a misspelt name cancels nothing. */

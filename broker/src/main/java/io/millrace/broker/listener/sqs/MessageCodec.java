@@ -4,6 +4,7 @@ import com.google.common.base.Strings;
 import com.google.common.primitives.Ints;
 import com.google.common.primitives.Longs;
 import com.google.protobuf.ByteString;
+import io.millrace.controller.metadata.FifoTopics;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.Record;
@@ -21,7 +22,10 @@ import org.jspecify.annotations.Nullable;
  * a header with its name. The names of all other headers contain a colon, which the name of an attribute cannot.
  */
 final class MessageCodec {
-    static final String DEDUPLICATION_ID = "sqs:deduplication-id";
+    static final String DEDUPLICATION_ID = FifoTopics.DEDUPLICATION_HEADER;
+
+    /** Follows the message group in an id that is compared only within its group. SQS allows it in neither. */
+    static final char SCOPE_SEPARATOR = ' ';
 
     /** The attribute that marks a body as the Base64 form of a value that is not valid text. */
     static final String ENCODING_ATTRIBUTE = "millrace.body.encoding";
@@ -95,18 +99,32 @@ final class MessageCodec {
                 body.orElseGet(() -> base64(value)),
                 attributes,
                 key.length == 0 ? null : MessageText.decode(key).orElseGet(() -> base64(key)),
-                text(headers, DEDUPLICATION_ID)
-                        .or(() -> text(headers, DEAD_LETTER_PREFIX + "original." + DEDUPLICATION_ID))
-                        .orElse(null),
+                deduplicationId(headers).orElse(null),
                 text(headers, TRACE_HEADER).orElse(null),
                 text(headers, SENDER_ID).orElse(SqsQueue.ACCOUNT),
                 number(headers, SENT_MILLIS).orElse(record.timestampMillis()));
     }
 
+    /**
+     * A dead letter has none, so that it is received with its message id instead, as in SQS. With the original id, its
+     * source would drop it as a duplicate when it is sent back.
+     */
+    private static Optional<String> deduplicationId(Map<String, byte[]> headers) {
+        return text(headers, DEDUPLICATION_ID)
+                .filter(id -> !headers.containsKey(DEAD_LETTER_PREFIX + "errors.topic"))
+                .map(id -> id.substring(id.indexOf(SCOPE_SEPARATOR) + 1));
+    }
+
+    /** Returns a part of the position at which a dead letter has failed for the first time. */
+    private static Optional<Long> firstFailure(Map<String, byte[]> headers, String part) {
+        return number(headers, DEAD_LETTER_PREFIX + "first." + part)
+                .or(() -> number(headers, DEAD_LETTER_PREFIX + "errors." + part));
+    }
+
     private static Optional<String> idBeforeDeadLetter(Map<String, byte[]> headers) {
         Optional<Long> topicId = number(headers, TOPIC_ID);
-        Optional<Long> partition = number(headers, DEAD_LETTER_PREFIX + "errors.partition");
-        Optional<Long> offset = number(headers, DEAD_LETTER_PREFIX + "errors.offset");
+        Optional<Long> partition = firstFailure(headers, "partition");
+        Optional<Long> offset = firstFailure(headers, "offset");
         return topicId.isPresent() && partition.isPresent() && offset.isPresent()
                 ? Optional.of(idAt(topicId.get(), partition.get().intValue(), offset.get()))
                 : Optional.empty();

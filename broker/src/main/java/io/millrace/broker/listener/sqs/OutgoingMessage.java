@@ -3,6 +3,7 @@ package io.millrace.broker.listener.sqs;
 import static io.millrace.broker.listener.sqs.SqsParameters.invalid;
 
 import com.google.common.hash.Hashing;
+import io.millrace.controller.metadata.FifoTopics;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.Objects;
@@ -14,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A message that has passed SQS's rules for sending.
  *
- * @param delaySeconds its own delay, or else that of the queue
+ * @param delaySeconds how long it waits in the scheduler
  */
 record OutgoingMessage(SqsMessage message, int delaySeconds) {
     private static final int ATTRIBUTES_MAX = 10;
@@ -109,7 +110,7 @@ record OutgoingMessage(SqsMessage message, int delaySeconds) {
         Integer own = request.delaySeconds();
         // Some frameworks send 0 with every message.
         if (own == null || (own == 0 && queue.isFifo())) {
-            return queue.delaySeconds();
+            return queue.delaysInGroup() ? 0 : queue.delaySeconds();
         } else if (queue.isFifo()) {
             throw invalid(
                     "DelaySeconds is " + own + ", but a FIFO queue can only have one delay for all its messages.");
@@ -126,14 +127,15 @@ record OutgoingMessage(SqsMessage message, int delaySeconds) {
             return null;
         } else if (!queue.deduplicates()) {
             throw SqsError.UNSUPPORTED_OPERATION.exception("The topic '" + queue.name() + "' cannot deduplicate FIFO"
-                    + " messages. Give it the settings " + new TreeMap<>(SqsQueue.FIFO_SETTINGS) + ".");
+                    + " messages. Give it the settings " + new TreeMap<>(FifoTopics.DEDUPLICATION) + ".");
         } else if (id == null && !queue.hasContentDeduplication()) {
             throw invalid("The queue should either have ContentBasedDeduplication enabled or"
                     + " MessageDeduplicationId provided explicitly.");
         }
-        return id != null
+        String own = id != null
                 ? id
                 : Hashing.sha256().hashString(body, StandardCharsets.UTF_8).toString();
+        return queue.deduplicatesByGroup() ? request.messageGroupId() + MessageCodec.SCOPE_SEPARATOR + own : own;
     }
 
     private static @Nullable String token(String name, @Nullable String value) {

@@ -4,8 +4,10 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.AlterShareGroupRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.DescribeTopicRequest;
+import io.millrace.protocol.v1.ListOffsetsRequest;
 import io.millrace.protocol.v1.ListScheduledMessagesRequest;
 import io.millrace.protocol.v1.ListScheduledMessagesResponse;
 import io.millrace.protocol.v1.ListShareGroupsRequest;
@@ -22,6 +24,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -80,7 +83,7 @@ final class QueueAttributeActions {
         Executor executor = groups.executorOfCall();
         return queues.byUrl(request.queueUrl(), call)
                 .thenComposeAsync(
-                        queue -> Collections.disjoint(names, FROM_GROUP)
+                        queue -> Collections.disjoint(names, FROM_GROUP) && !countsHeld(names, queue)
                                 ? read(names, queue, ShareGroupDescription.getDefaultInstance(), call)
                                 : groups.describe(queue.name(), call)
                                         .thenComposeAsync(group -> read(names, queue, group, call), executor),
@@ -97,15 +100,26 @@ final class QueueAttributeActions {
         long notVisible = started.stream()
                 .mapToLong(it -> it.getLeased() + it.getDelayed())
                 .sum();
-        CompletionStage<Long> unstarted = names.contains(QueueAttributes.VISIBLE) && started.size() < queue.partitions()
-                ? countOutside(started, queue, call)
+        boolean countsHeld = countsHeld(names, queue);
+        CompletionStage<Long> unstarted =
+                (names.contains(QueueAttributes.VISIBLE) || countsHeld) && started.size() < queue.partitions()
+                        ? countOutside(started, queue, call)
+                        : CompletableFuture.completedFuture(0L);
+        CompletionStage<Long> scheduled = names.contains(QueueAttributes.DELAYED)
+                ? countScheduled(queue, call)
                 : CompletableFuture.completedFuture(0L);
-        CompletionStage<Long> delayed = names.contains(QueueAttributes.DELAYED)
-                ? countDelayed(queue, call)
-                : CompletableFuture.completedFuture(0L);
-        return unstarted.thenCombine(delayed, (unstartedCount, delayedCount) -> {
+        CompletionStage<Long> recent = countsHeld ? countRecent(queue, call) : CompletableFuture.completedFuture(0L);
+        // The group has not scanned the messages that it holds back. The other recent ones are purged or delivered.
+        CompletionStage<Long> held = recent.thenCombine(
+                unstarted,
+                (recentCount, unstartedCount) -> Math.min(recentCount, group.getUnscanned() + unstartedCount));
+        CompletionStage<Long> visible = unstarted.thenCombine(
+                held,
+                (unstartedCount, heldCount) ->
+                        Math.max(0, Math.max(0, backlog - notVisible) + unstartedCount - heldCount));
+        return visible.thenCombine(scheduled.thenCombine(held, Long::sum), (visibleCount, delayedCount) -> {
             Map<String, String> all = new TreeMap<>(QueueAttributes.of(queue, group.getSettingsMap()));
-            all.put(QueueAttributes.VISIBLE, String.valueOf(Math.max(0, backlog - notVisible) + unstartedCount));
+            all.put(QueueAttributes.VISIBLE, String.valueOf(visibleCount));
             all.put(QueueAttributes.NOT_VISIBLE, String.valueOf(notVisible));
             all.put(QueueAttributes.DELAYED, String.valueOf(delayedCount));
             all.keySet().retainAll(names);
@@ -126,7 +140,29 @@ final class QueueAttributeActions {
                         .sum());
     }
 
-    private CompletionStage<Long> countDelayed(SqsQueue queue, SqsCall call) {
+    /** Returns whether an attribute depends on the messages that the group holds back for the queue's delay. */
+    private static boolean countsHeld(Set<String> names, SqsQueue queue) {
+        return queue.delaysInGroup()
+                && queue.delaySeconds() > 0
+                && (names.contains(QueueAttributes.VISIBLE) || names.contains(QueueAttributes.DELAYED));
+    }
+
+    /** Returns the number of offsets from the first record that is younger than the queue's delay. */
+    private CompletionStage<Long> countRecent(SqsQueue queue, SqsCall call) {
+        var request = ListOffsetsRequest.newBuilder()
+                .setTopic(queue.name())
+                .setTimestampMillis(System.currentTimeMillis() - TimeUnit.SECONDS.toMillis(queue.delaySeconds()) + 1);
+        CompletionStage<Long> sum = CompletableFuture.completedFuture(0L);
+        for (int partition = 0; partition < queue.partitions(); partition++) {
+            sum = sum.thenCombine(
+                    apis.fetch().listOffsets(request.setPartition(partition).build(), call.caller()),
+                    (count, log) ->
+                            count + (log.hasOffsetAtTimestamp() ? log.getLatest() - log.getOffsetAtTimestamp() : 0));
+        }
+        return sum;
+    }
+
+    private CompletionStage<Long> countScheduled(SqsQueue queue, SqsCall call) {
         var request =
                 ListScheduledMessagesRequest.newBuilder().setTopic(queue.name()).setPageSize(1);
         return apis.scheduler()
@@ -163,10 +199,33 @@ final class QueueAttributeActions {
         return groups.checkDeadLetterQueue(attributes, call)
                 .thenComposeAsync(valid -> groups.describe(name, call), executor)
                 .thenComposeAsync(
-                        group -> queues.current(name, call).thenApply(it -> QueueGroups.change(it, group, attributes)),
+                        group -> queues.current(name, call)
+                                .thenComposeAsync(queue -> initialize(queue, group, attributes, call), executor),
                         executor)
-                .thenComposeAsync(change -> apis.queues().admin().alterShareGroup(change, call.caller()), executor)
+                .thenComposeAsync(
+                        initialized -> apis.queues()
+                                .admin()
+                                .alterShareGroup(
+                                        AlterShareGroupRequest.newBuilder()
+                                                .setGroup(name)
+                                                .putAllSettings(attributes.groupSettings())
+                                                .addAllReset(attributes.groupResets())
+                                                .build(),
+                                        call.caller()),
+                        executor)
                 .thenAccept(altered -> {});
+    }
+
+    /** An initialization resets other settings, so only the first of several concurrent callers may apply it. */
+    private CompletionStage<?> initialize(
+            SqsQueue queue, ShareGroupDescription group, QueueAttributes attributes, SqsCall call) {
+        String stamp = QueueGroups.stampOf(group.getSettingsMap());
+        if (!stamp.equals(QueueGroups.NO_STAMP) && !QueueGroups.isIncomplete(queue, group.getSettingsMap())) {
+            return CompletableFuture.completedFuture(group);
+        }
+        return apis.queues()
+                .admin()
+                .alterIf(Map.of(QueueGroups.STAMP, stamp), QueueGroups.change(queue, group, attributes), call.caller());
     }
 
     /** A group without a topic of its name is not a queue. */

@@ -164,7 +164,7 @@ final class QueueAttributes {
         if (queue.isFifo()) {
             all.put(FIFO_QUEUE, "true");
             all.put(CONTENT_DEDUPLICATION, String.valueOf(queue.hasContentDeduplication()));
-            all.put(DEDUPLICATION_SCOPE, "queue");
+            all.put(DEDUPLICATION_SCOPE, queue.deduplicatesByGroup() ? "messageGroup" : "queue");
             all.put(THROUGHPUT_LIMIT, "perQueue");
         }
         all.put(VISIBILITY_TIMEOUT, String.valueOf(Long.parseLong(group.getOrDefault(LEASE_MILLIS, "30000")) / 1000));

@@ -1,6 +1,7 @@
 package io.millrace.broker.listener.sqs;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
+import io.millrace.controller.metadata.FifoTopics;
 import io.millrace.errors.GroupError;
 import io.millrace.errors.TopicError;
 import io.millrace.protocol.security.Operation;
@@ -89,7 +90,7 @@ final class QueueLifecycleActions {
                 // The broker's defaults for new topics could drop messages.
                 .putSettings("cleanup.policy", "delete")
                 .putSettings("deduplication.window.ms", "off")
-                .putAllSettings(SqsQueue.isFifo(name) ? SqsQueue.FIFO_SETTINGS : Map.of())
+                .putAllSettings(SqsQueue.isFifo(name) ? FifoTopics.DEDUPLICATION : Map.of())
                 .putSettings("max.message.bytes", String.valueOf(recordBytesMax))
                 .putSettings(QueueAttributes.RETENTION_GROUPS, name)
                 .putSettings(QueueAttributes.ACCEPTS_DEAD_LETTERS, "true")

@@ -60,7 +60,8 @@ final class QueueResolver {
     }
 
     private static SqsQueue queue(String name, Optional<TopicSummary> found) {
-        return found.map(topic -> new SqsQueue(name, topic.id(), topic.partitions(), topic.settings()))
+        return found.map(topic ->
+                        new SqsQueue(name, topic.id(), topic.partitions(), topic.settings(), topic.featureLevel()))
                 .orElseThrow(() -> SqsError.QUEUE_DOES_NOT_EXIST.exception("The queue '" + name + "' does not exist."));
     }
 }

@@ -1,20 +1,19 @@
 package io.millrace.broker.listener.sqs;
 
-import com.google.common.collect.Sets;
-import java.util.Collection;
-import java.util.Set;
 import com.fasterxml.jackson.annotation.JsonInclude;
+import com.google.common.collect.Sets;
 import io.millrace.controller.setting.TextType;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.requests.admin.AdminApi;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;

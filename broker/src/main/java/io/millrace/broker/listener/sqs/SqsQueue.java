@@ -1,13 +1,15 @@
 package io.millrace.broker.listener.sqs;
 
+import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.controller.metadata.FifoTopics;
 import java.util.Map;
 
 /**
  * A topic as a queue. Its share group has the same name. {@code TopicSetting} defines and validates the settings.
  *
- * @param settings the topic's overrides
+ * @param settings the topic's own and inherited settings
  */
-record SqsQueue(String name, long topicId, int partitions, Map<String, String> settings) {
+record SqsQueue(String name, long topicId, int partitions, Map<String, String> settings, int featureLevel) {
     /** The account in URLs and ARNs. Requests may name any account and any region. */
     static final String ACCOUNT = "000000000000";
 
@@ -31,12 +33,8 @@ record SqsQueue(String name, long topicId, int partitions, Map<String, String> s
     /** The scheduler's limit. SQS allows only 15 minutes. */
     static final int DELAY_SECONDS_MAX = 365 * 24 * 60 * 60;
 
-    /** The topic settings with which a FIFO queue deduplicates messages for five minutes. */
-    static final Map<String, String> FIFO_SETTINGS =
-            Map.of("deduplication.header", MessageCodec.DEDUPLICATION_ID, "deduplication.window.ms", "300000");
-
     static boolean isFifo(String name) {
-        return name.endsWith(".fifo");
+        return FifoTopics.isFifo(name);
     }
 
     static String arn(String name) {
@@ -65,7 +63,20 @@ record SqsQueue(String name, long topicId, int partitions, Map<String, String> s
 
     /** Returns whether the topic deduplicates by {@code MessageDeduplicationId}. */
     boolean deduplicates() {
-        return MessageCodec.DEDUPLICATION_ID.equals(settings.get("deduplication.header"));
+        return FifoTopics.deduplicates(name, settings);
+    }
+
+    /**
+     * Returns whether the queue has the {@code DeduplicationScope} {@code messageGroup}. Each partition has its own
+     * window, so several partitions cannot compare the ids of the whole queue.
+     */
+    boolean deduplicatesByGroup() {
+        return partitions > 1 && featureLevel >= FeatureRange.RELEASE_5_LEVEL;
+    }
+
+    /** Returns whether the queue's delay is applied by its share group, instead of the scheduler. */
+    boolean delaysInGroup() {
+        return isFifo() && featureLevel >= FeatureRange.RELEASE_5_LEVEL;
     }
 
     private int number(String setting, int byDefault) {

@@ -58,7 +58,7 @@ class MessageCodecTest {
         SqsMessage message = MessageCodec.decode(letter, 9, 0);
 
         assertThat(message.id()).isEqualTo(MessageCodec.idAt(1, 2, 3));
-        assertThat(message.deduplicationId()).isEqualTo("once");
+        assertThat(message.deduplicationId()).isNull();
         assertThat(message.attributes()).isEmpty();
     }
 

@@ -3,6 +3,7 @@ package io.millrace.broker.listener.sqs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
+import io.millrace.controller.metadata.FifoTopics;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.v1.CreateTopicRequest;
@@ -68,7 +69,7 @@ class SendActionsTest extends SqsTestBase {
                 .setName(name)
                 .setPartitions(partitions)
                 .setReplicationFactor(1)
-                .putAllSettings(SqsQueue.FIFO_SETTINGS)
+                .putAllSettings(FifoTopics.DEDUPLICATION)
                 .putAllSettings(settings)
                 .build());
         return name;
@@ -228,7 +229,11 @@ class SendActionsTest extends SqsTestBase {
     @Test
     void fifoMessageNeedsAGroupAndAnIdButNoDelay() {
         String queue = newFifoQueue(1, Map.of());
-        create("plain.fifo", 1, 1);
+        var _ = admin.createTopic(CreateTopicRequest.newBuilder()
+                .setName("plain.fifo")
+                .setPartitions(1)
+                .putSettings("deduplication.window.ms", "off")
+                .build());
 
         assertFails("MissingParameter", () -> send(queue, "x", request -> request.messageDeduplicationId("a")));
         assertFails(INVALID, () -> send(queue, "x", request -> request.messageGroupId("g")));

@@ -3,6 +3,8 @@ package io.millrace.broker.listener.sqs;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
+import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.controller.metadata.FifoTopics;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
@@ -10,8 +12,9 @@ import org.junit.jupiter.api.Tag;
 /** A fuzz target for SQS requests. Any input must be refused as the sender's fault, or survive as a record. */
 @Tag("slow")
 class SqsFuzzTest {
-    private static final List<SqsQueue> QUEUES =
-            List.of(new SqsQueue("jobs", 1, 1, Map.of()), new SqsQueue("jobs.fifo", 1, 1, SqsQueue.FIFO_SETTINGS));
+    private static final List<SqsQueue> QUEUES = List.of(
+            new SqsQueue("jobs", 1, 1, Map.of(), FeatureRange.RELEASE_5_LEVEL),
+            new SqsQueue("jobs.fifo", 1, 1, FifoTopics.DEDUPLICATION, FeatureRange.RELEASE_5_LEVEL));
 
     @FuzzTest(maxDuration = "30s")
     void sendMessageBatch(byte[] data) {

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.entry;
 
+import io.millrace.controller.metadata.FifoTopics;
 import io.millrace.protocol.v1.AlterShareGroupRequest;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
@@ -101,7 +102,7 @@ class SqsQueueTest extends SqsTestBase {
                 .containsExactly(entry("QueueArn", "arn:aws:sqs:us-east-1:000000000000:full.fifo"));
         assertThat(attributes("full.fifo")).isEmpty();
         assertThat(topicNamed("full.fifo").getSettingsMap())
-                .containsAllEntriesOf(SqsQueue.FIFO_SETTINGS)
+                .containsAllEntriesOf(FifoTopics.DEDUPLICATION)
                 .contains(entry("retention.share.groups", "full.fifo"), entry("retention.ms", "60000"));
         assertThat(groupSettings("full.fifo")).contains(entry("ordering", "key"), entry("max.retries", "unlimited"));
     }
@@ -322,6 +323,42 @@ class SqsQueueTest extends SqsTestBase {
         }
         assertThat(sqs.listQueueTags(request -> request.queueUrl(url)).tags())
                 .isEqualTo(Map.of("b", "", "größe", "x y"));
+    }
+
+    /** Runs each call on a thread of its own. */
+    private static void concurrently(Stream<Runnable> calls) {
+        calls.map(call -> CompletableFuture.runAsync(call, task -> new Thread(task).start()))
+                .toList()
+                .forEach(CompletableFuture::join);
+    }
+
+    @Test
+    void concurrentChangesOfTagsAllTakeEffect() {
+        String url = createQueue("raced-tags", Map.of());
+        List<String> keys = IntStream.range(0, 10).mapToObj(i -> "k" + i).toList();
+
+        concurrently(keys.stream()
+                .map(key -> () -> sqs.tagQueue(request -> request.queueUrl(url).tags(Map.of(key, "1", "all", key)))));
+        assertThat(sqs.listQueueTags(request -> request.queueUrl(url)).tags()).hasSize(11);
+
+        concurrently(Stream.concat(keys.stream().skip(1), Stream.of("all"))
+                .map(key ->
+                        () -> sqs.untagQueue(request -> request.queueUrl(url).tagKeys(key))));
+        assertThat(sqs.listQueueTags(request -> request.queueUrl(url)).tags()).isEqualTo(Map.of("k0", "1"));
+    }
+
+    @Test
+    void concurrentChangesOfAnIncompleteQueueAllTakeEffect() {
+        createQueue("raced-target", Map.of());
+        for (int round = 0; round < 5; round++) {
+            String queue = newTopicWith(Map.of("sqs.created.seconds", "17"));
+            configure(queue, "sqs.created.seconds", "16");
+
+            concurrently(Stream.of(Map.of("VisibilityTimeout", "60"), redriveTo("raced-target", 3))
+                    .map(change -> () -> set(queue, change)));
+
+            assertThat(groupSettings(queue)).contains(entry("lease.ms", "60000"), entry("max.retries", "2"));
+        }
     }
 
     @Test

@@ -159,8 +159,9 @@ class ReplicaSerializerTest {
                 .distinct()
                 .toList();
         assertThat(String.join(" ", manifests))
-                .isEqualTo("O p pw pi rp4 ph f3 pt dp rdp dp2 rdp2 rs fa o2 s fh d t rt rtn c rc rp2 rp3 rf ro2 rn rr rl"
-                        + " ru rd ri rx");
+                .isEqualTo(
+                        "O p pw pi rp4 ph f3 pt dp rdp dp2 rdp2 rs fa o2 s fh d t rt rtn c rc rp2 rp3 rf ro2 rn rr rl"
+                                + " ru rd ri rx");
     }
 
     @Test

@@ -105,6 +105,7 @@ final class ShareGroup {
     private final LanePlanner lanePlanner;
     private final ScanPlanner scans;
     private final RetryLanes retries;
+    private final QueueRules queueRules;
     final DeadLetterPlanner deadLetters;
 
     /** What this group has added to each capacity, and must subtract when it is deleted. */
@@ -141,6 +142,7 @@ final class ShareGroup {
         this.leases = new LeaseManager(state, context, breaker, new LaneRescanControl(lanePlanner));
         this.scans = new ScanPlanner(state, context, lanePlanner);
         this.retries = new RetryLanes(state, context);
+        this.queueRules = new QueueRules(state, context);
         this.deadLetters = new DeadLetterPlanner(state, context);
     }
 
@@ -179,6 +181,7 @@ final class ShareGroup {
                     .putAllOverrides(new TreeMap<>(poll.getNewGroupSettingsMap()))
                     .putAllOverrides(state.header().getOverridesMap()));
         }
+        queueRules.adoptDefaults(poll);
         // Otherwise, the empty polls of two principals would replace each other as the consumer.
         if (state.header().getConsumerHost().isEmpty()) {
             state.recordConsumer(CommonMessages.decode(poll.getRunAs()), true);
@@ -325,6 +328,7 @@ final class ShareGroup {
                         ? Optional.of(caller)
                         : state.deadLetterAuthor().map(CommonMessages::encode));
         state.write(header);
+        queueRules.orderIfFifo();
         scans.failedExpressions.onSettingsChanged(before, state.settings().values());
         // An operator that resumes a group expects deliveries. If the outage continues, the breaker opens again.
         if (state.settings().breakerPercent() == 0
@@ -381,7 +385,11 @@ final class ShareGroup {
     long nextDeadlineMillis() {
         return state.damaged()
                 ? Long.MAX_VALUE
-                : Math.min(checkAtMillis, isActive() ? leases.nextDeadlineMillis() : Long.MAX_VALUE);
+                : Math.min(
+                        checkAtMillis,
+                        isActive()
+                                ? Math.min(leases.nextDeadlineMillis(), scans.nextDeadlineMillis())
+                                : Long.MAX_VALUE);
     }
 
     private boolean isActive() {
@@ -419,6 +427,7 @@ final class ShareGroup {
             chargeOwner();
             return;
         }
+        queueRules.orderIfFifo();
         boolean unused =
                 state.cursors.isEmpty() && state.ranges.isEmpty() && state.lanes.laneCount() == 0 && members.isEmpty();
         if (unused != (state.header().getUnusedSinceMillis() != 0)) {
@@ -486,11 +495,13 @@ final class ShareGroup {
         charged.put(capacity, amount);
     }
 
-    /** Returns the error if the owner has no memory for new values of settings. */
+    /** Returns the error if the group cannot have new values of settings, or if its owner has no memory for them. */
     Optional<ApiError> checkSettings(Map<String, String> changes) {
         Map<String, String> replaced = new HashMap<>(state.header().getOverridesMap());
         replaced.keySet().retainAll(changes.keySet());
-        return state.memory.check(GroupMemory.Part.SETTINGS, bytesOf(changes) - bytesOf(replaced));
+        return queueRules
+                .check(changes)
+                .or(() -> state.memory.check(GroupMemory.Part.SETTINGS, bytesOf(changes) - bytesOf(replaced)));
     }
 
     static long bytesOf(Map<String, String> settings) {

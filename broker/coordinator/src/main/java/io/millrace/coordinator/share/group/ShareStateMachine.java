@@ -474,6 +474,7 @@ public final class ShareStateMachine
         isTopicName = metadata.topics()::containsKey;
         context.setRole(metadata.role());
         context.setGaps(metadata.offsetGaps());
+        context.setMetadata(metadata);
         for (ShareGroup group : groups.values()) {
             if (!group.state.damaged()) {
                 group.removeDeletedTopics(isDeleted);

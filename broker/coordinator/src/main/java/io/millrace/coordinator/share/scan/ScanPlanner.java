@@ -63,6 +63,7 @@ public final class ScanPlanner {
     private final ShareGroupState state;
     private final ShareContext context;
     private final LanePlanner lanePlanner;
+    private final DeliveryDelay delay;
     public final FailedExpressions failedExpressions = new FailedExpressions();
 
     /** The scans by effect id. They are not stored, because a new coordinator scans again from the cursors. */
@@ -92,6 +93,7 @@ public final class ScanPlanner {
         this.lanePlanner = lanePlanner;
         this.state = state;
         this.context = context;
+        this.delay = new DeliveryDelay(state.name, context);
     }
 
     /** Adds the missing cursors of a topic. Partitions that are added to a known topic are read from their start. */
@@ -261,6 +263,7 @@ public final class ScanPlanner {
                 .distinct()
                 .toList()
                 .forEach(id -> state.write(ShareGroupState.newRecord().setTopicDeleted(id)));
+        delay.removeDeleted(isDeleted);
         demandUntilMillis.keySet().removeIf(isDeleted::test);
         logStarts.keySet().removeIf(partition -> isDeleted.test(partition.topicId()));
         idle.removeIf(partition -> isDeleted.test(partition.topicId()));
@@ -349,6 +352,11 @@ public final class ScanPlanner {
                                 < endOffsets.getOrDefault(scan.partition().partition(), 0L));
     }
 
+    /** Returns when the delay of a FIFO queue lets a cursor continue, or {@link Long#MAX_VALUE}. */
+    public long nextDeadlineMillis() {
+        return delay.nextDeadlineMillis();
+    }
+
     public int inFlightCount() {
         return inFlight.size();
     }
@@ -397,7 +405,7 @@ public final class ScanPlanner {
                         cursor.getPosition(),
                         isRedrive ? key.topicId() : 0,
                         isRedrive ? "" : state.settings().filter(),
-                        Math.min(RECORDS_MAX, Math.max(wanted, budget.trackedMin)),
+                        Math.min(Math.min(RECORDS_MAX, delay.recordsMax(key)), Math.max(wanted, budget.trackedMin)),
                         isLongPoll ? ShareEffect.LONG_POLL_MILLIS : SHORT_POLL_MILLIS,
                         state.consumer(),
                         !isRedrive && cursor.getPosition() >= 0 && !hasDemand(key),
@@ -435,6 +443,7 @@ public final class ScanPlanner {
         }
         boolean isLow = index.flows.deliverableCount(key) < budget.partitionReadAhead();
         return isWanted(key)
+                && !delay.holds(key, cursor.getPosition())
                 && (budget.cursorsMayFillLanes()
                         ? isLow || (state.settings().classifies() && hasDemand(key))
                         : isLow && !state.lanes.hasReadable(key, context.nowMillis()) && !awaitsLane.contains(key));
@@ -507,9 +516,10 @@ public final class ScanPlanner {
                         : result.messages().stream()
                                 .filter(it -> !redriven.contains(it.getDeadLetterOffset()))
                                 .toList(),
-                isRedrive ? Math.min(result.nextOffset(), cursor.getEndOffset()) : result.nextOffset());
+                isRedrive ? Math.min(result.nextOffset(), cursor.getEndOffset()) : delay.endOfDue(key, result));
         if (next == cursor.getPosition()
                 && !result.messages().isEmpty()
+                && !delay.holds(key, next)
                 && !state.lanes.of(key).isEmpty()) {
             awaitsLane.add(key);
         }

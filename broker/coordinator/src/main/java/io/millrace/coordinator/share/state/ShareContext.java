@@ -1,5 +1,6 @@
 package io.millrace.coordinator.share.state;
 
+import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredShareRecord;
 import io.millrace.coordinator.runtime.Decision;
@@ -48,6 +49,8 @@ public final class ShareContext {
     ClusterRole role = ClusterRole.INITIAL;
 
     Function<PartitionKey, OffsetGaps> gaps = partition -> OffsetGaps.NONE;
+
+    private ClusterMetadata metadata = ClusterMetadata.EMPTY;
 
     /** Unlike {@link #scans}, it includes the scans of deleted groups, which still occupy the runtime. */
     int scansInFlight;
@@ -99,6 +102,15 @@ public final class ShareContext {
 
     public void setGaps(Function<PartitionKey, OffsetGaps> gaps) {
         this.gaps = gaps;
+    }
+
+    /** Returns the FIFO queue to which a group belongs, if any. */
+    public Optional<FifoQueue> fifoQueue(String group) {
+        return FifoQueue.find(group, metadata);
+    }
+
+    public void setMetadata(ClusterMetadata metadata) {
+        this.metadata = metadata;
     }
 
     public int scansInFlight() {
