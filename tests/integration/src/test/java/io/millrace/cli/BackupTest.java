@@ -561,6 +561,32 @@ class BackupTest {
         assertThat(read(to, "d-kept", 0)).hasSize(1);
     }
 
+    /** A worker fails a job after the checkpoint, so that only a later checkpoint has its dead letter. */
+    @Test
+    void jobThatIsDeletedDuringTheRunIsRestoredAsItsDeadLetter() throws IOException {
+        for (String name : List.of("a-first", "b-jobs", "b-jobs.dlq")) {
+            from.admin().createTopic(name, 1, 1, Map.of("retention.share.groups", "nobody"));
+        }
+        create();
+        send(from, record("a-first", "missed"), record("a-first", "new"), record("b-jobs", "job"));
+        from.admin().deleteRecords("a-first", 0, 1);
+        AtomicBoolean failed = new AtomicBoolean();
+        CopyListener onWarningOfFirstTopic = (kind, message) -> {
+            if (message.contains("a-first") && !failed.getAndSet(true)) {
+                send(from, record("b-jobs.dlq", "job"));
+                from.admin().deleteRecords("b-jobs", 0, 1);
+            }
+        };
+
+        try (BackupDirectory backup = BackupDirectory.at(directory.toString())) {
+            var progress = new TransferProgress(CopyListener.NONE, Long.MAX_VALUE);
+            new BackupRun(from, backup, onWarningOfFirstTopic, progress, Duration.ofSeconds(5)).run();
+        }
+
+        restore(0, "--topic b-jobs.dlq");
+        assertThat(read(to, "b-jobs.dlq", 0)).hasSize(1);
+    }
+
     @Test
     void pruneKeepsTheNumbersAndTheRecordsOfLaterPoints() {
         from.admin().createTopic("pruned", 1, 1);

@@ -331,7 +331,8 @@ public final class BackupRun {
                         .collect(Collectors.toSet()));
         Map<String, SavedTopic> saved = new TreeMap<>();
         for (Topic topic : checkpoint.getTopicsList().stream()
-                .sorted(Comparator.comparing(it -> !Checkpoints.isCompacted(it)))
+                .sorted(Comparator.comparing((Topic it) -> !Checkpoints.isCompacted(it))
+                        .thenComparing(it -> !deletesFinished(it)))
                 .toList()) {
             if (!failedTopics.containsKey(topic.getName())) {
                 tryCopy(topic, () -> save(topic, copiedById.get(topic.getId())))
@@ -339,6 +340,10 @@ public final class BackupRun {
             }
         }
         return List.copyOf(saved.values());
+    }
+
+    private static boolean deletesFinished(Topic topic) {
+        return !Checkpoints.setting(topic, "retention.share.groups", "").isEmpty();
     }
 
     /** Returns empty if the topic cannot be copied, or was deleted meanwhile. */
@@ -398,6 +403,13 @@ public final class BackupRun {
         SavedTopic result = withoutLogs(topic);
         for (int number = 0; number < logs.size(); number++) {
             SavedLog log = logs.get(number);
+            // The checkpoint can have these jobs as unfinished, and lacks their dead letters and routed copies.
+            if (deletesFinished(topic)
+                    && log.start() > topic.getPartitions(number).getStart()) {
+                retryOrWarn(
+                        "topic " + topic.getName() + " has deleted finished records before they were copied",
+                        "jobs that were finished during the run may be missing, with their dead letters");
+            }
             try {
                 result.partitions().add(withTail(log, new Checkpoints.Partition(topic, number)));
             } catch (StaleCheckpointException e) {
@@ -420,7 +432,8 @@ public final class BackupRun {
         var tail = new Object() {
             long records;
 
-            @Nullable StoredRecord last;
+            @Nullable
+            StoredRecord last;
         };
         try (BackupDirectory.Output file = directory.create()) {
             LogTail.of(client, partition).forEachBatch(log.end(), batch -> {
