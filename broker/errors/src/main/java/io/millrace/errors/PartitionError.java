@@ -27,6 +27,22 @@ public sealed interface PartitionError extends ApiError {
         }
     }
 
+    @SerialName("filter-failed")
+    record FilterFailed(String topic, int partition, long offset, String problem) implements PartitionError {
+        @Override
+        public ErrorDescription describe() {
+            return error(
+                            Code.FAILED_PRECONDITION,
+                            ErrorReason.FILTER_FAILED,
+                            "the filter failed on offset " + offset + " of " + name(topic, partition) + ": " + problem
+                                    + "; change the filter, or skip the record by continuing at offset " + (offset + 1))
+                    .with("topic", topic)
+                    .with("partition", partition)
+                    .with("offset", offset)
+                    .with("problem", problem);
+        }
+    }
+
     /**
      * The request did not reach a leader of the partition.
      *

@@ -240,9 +240,21 @@ class ConsumeStreamTest extends SingleBrokerTestBase {
 
         assertThat(values(client.batch())).containsExactly("20");
         client.commit(topic, 0, 3).next(response -> response.getCommitted().getCommittedOffset() == 4);
-        awaitMetric("millrace_filter_failures_total(\\{.*})? 1(\\.0)?");
+        awaitMetric("millrace_filter_failures_total(\\{.*})? [1-9].*");
         client.leave();
         assertInvalid(new Client().subscribe(to(topic).setFilter("json >")), "filter");
+    }
+
+    @Test
+    void streamEndsAtARecordThatItsFilterCannotEvaluate() throws Exception {
+        String topic = newTopic(1);
+        write(topic, 0, "20", "1", "\"30\"", "40");
+        Client client = new Client().subscribe(to(topic).setFilter("json > 10"));
+
+        assertThat(values(client.batch())).containsExactly("20");
+        client.commit(topic, 0, 1);
+        assertThat(client.error().reason()).isEqualTo(ErrorReason.FILTER_FAILED);
+        assertThat(client.error().data()).containsEntry("partition", "0").containsEntry("offset", "2");
     }
 
     @Test

@@ -187,11 +187,18 @@ public final class QueueCommands extends CommandGroup {
                 table.row(
                         failures.getSetting(),
                         failures.getCount(),
-                        failures.getSetting().equals("filter") ? "skipped" : "default used",
+                        effectOf(failures),
                         Text.partition(failures.getTopic(), failures.getPartition()) + "@" + failures.getOffset(),
                         Text.printable(failures.getLastError()));
             }
             return group.getExpressionFailuresList().isEmpty() ? "" : table + "\n";
+        }
+
+        private static String effectOf(ExpressionFailures failures) {
+            if (failures.getDeadLettered()) {
+                return "dead letter";
+            }
+            return failures.getSetting().equals("filter") ? "skipped" : "default used";
         }
 
         private static String backlogs(ShareGroupDescription group) {

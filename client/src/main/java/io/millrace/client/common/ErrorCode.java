@@ -21,6 +21,8 @@ public enum ErrorCode {
     EMPTY_BATCH(Effect.REFUSED),
     /** A record batch is malformed or fails its CRC check. Metadata: {@code problem}, {@code position}. */
     CORRUPT_BATCH(Effect.REFUSED),
+    /** The consumer's filter cannot be evaluated on the next record. Change the filter, or seek past the offset. */
+    FILTER_FAILED(Effect.REFUSED),
     /** A field of the request is invalid, and no more specific code applies. Metadata: {@code field}. */
     INVALID_REQUEST(Effect.REFUSED),
     /** The topic name is invalid. Metadata: {@code topic}. */

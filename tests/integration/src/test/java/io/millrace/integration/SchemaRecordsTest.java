@@ -273,9 +273,10 @@ class SchemaRecordsTest {
     }
 
     private static void fillSource(Producer producer, int id) {
-        // These values only look as if they had a schema, and are more than one read may look up.
+        // These plain values name schemas of another registry, and more of them than one read may look up.
         producer.sendBatch(IntStream.range(0, 1_100)
-                        .mapToObj(i -> ProducerRecord.of("source", amount(10_000 + i, 20)))
+                        .mapToObj(i -> ProducerRecord.of("source", Bytes.utf8("{\"amount\": 5}"))
+                                .withHeader("__value_schema_id", Bytes.wrap(WireFormat.frame(10_000 + i, new byte[0]))))
                         .toList())
                 .join();
         producer.sendSync(ProducerRecord.of("source", amount(id, 5)));

@@ -9,6 +9,7 @@ import dev.cel.common.CelSourceLocation;
 import dev.cel.common.CelValidationException;
 import dev.cel.common.ast.CelConstant;
 import dev.cel.common.ast.CelExpr;
+import dev.cel.common.navigation.CelNavigableExpr;
 import dev.cel.common.types.CelType;
 import dev.cel.common.types.MapType;
 import dev.cel.common.types.NullableType;
@@ -24,20 +25,23 @@ import dev.cel.runtime.CelRuntimeFactory;
 import dev.cel.runtime.CelStandardFunctions;
 import dev.cel.runtime.CelStandardFunctions.StandardFunction;
 import io.millrace.common.net.ClientText;
+import io.millrace.coordinator.filter.ExpressionNode.Trait;
 import io.millrace.errors.ApiException;
 import io.millrace.errors.RequestError;
 import io.millrace.schema.format.RegularExpressions;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** A validated and type-checked expression, with what {@link FilterScan} needs to compute its cost. Immutable. */
+/** A validated and type-checked expression, with what {@link EvaluationTrace} needs to know about it. Immutable. */
 final class FilterProgram {
     /** The setting that holds an expression. It determines the type of the result. */
     enum Purpose {
@@ -72,6 +76,8 @@ final class FilterProgram {
     private static final int TYPE_CONSTRUCTORS_MAX = 32;
     private static final int PATTERN_INSTRUCTIONS_MAX = 1_000;
     private static final Set<String> PARSING_FUNCTIONS = Set.of("duration", "timestamp", "double");
+    private static final Set<String> CONVERSIONS =
+            Set.of("duration", "timestamp", "double", "int", "uint", "bool", "string", "bytes");
 
     private static final CelOptions OPTIONS = CelOptions.current()
             .maxParseRecursionDepth(DEPTH_MAX)
@@ -106,10 +112,10 @@ final class FilterProgram {
 
     private final Map<String, Pattern> patterns = new HashMap<>();
 
-    /** The constant field that is taken from a node, by the id of that node. */
-    private final Map<Long, String> selectedFields = new HashMap<>();
+    /** By id. CEL-Java numbers the nodes from 1. */
+    private final List<ExpressionNode> nodes = new ArrayList<>();
 
-    private final Set<Long> parsedArguments = new HashSet<>();
+    private final ExpressionNode root;
     private final Set<Input> inputs = new LinkedHashSet<>();
     private final Purpose purpose;
     private final CelRuntime.Program executable;
@@ -125,7 +131,7 @@ final class FilterProgram {
         try {
             CelAbstractSyntaxTree parsed = compiler.parse(expression).getAst();
             source = parsed.getSource();
-            analyze(parsed.getExpr(), 1);
+            root = analyze(parsed.getExpr(), null, 1);
             CelAbstractSyntaxTree checked = compiler.check(parsed).getAst();
             checkResultType(checked.getResultType(), parsed);
             executable = RUNTIME.createProgram(checked);
@@ -186,63 +192,124 @@ final class FilterProgram {
         return Objects.requireNonNull(patterns.get(literal));
     }
 
-    /** Returns whether the node is the {@code a} of {@code a.b}, {@code a["b"]} or {@code "b" in a}. */
-    boolean isSelectOperand(CelExpr node) {
-        return selectedFields.containsKey(node.id());
+    /** Returns the top-level fields of {@code json} that these programs read, or null if they may read all. */
+    static @Nullable Set<String> jsonFieldsOf(@Nullable FilterProgram... programs) {
+        List<Input> read = Arrays.stream(programs)
+                .filter(Objects::nonNull)
+                .flatMap(program -> program.inputs.stream())
+                .filter(input -> input.variable().equals("json"))
+                .toList();
+        return read.stream().anyMatch(input -> input.field() == null)
+                ? null
+                : read.stream().map(Input::field).collect(Collectors.toSet());
     }
 
-    /** Returns whether the node is the argument of a conversion that may take quadratic time. */
-    boolean isParsed(CelExpr node) {
-        return parsedArguments.contains(node.id());
+    ExpressionNode root() {
+        return root;
     }
 
-    private void analyze(CelExpr node, int depth) {
+    ExpressionNode node(long id) {
+        return nodes.get((int) id);
+    }
+
+    /** @param field the constant field that the parent takes from this node, or null */
+    private ExpressionNode analyze(CelExpr expr, @Nullable String field, int depth) {
         if (depth > DEPTH_MAX) {
-            throw invalid(node, "the expression is nested more than " + DEPTH_MAX + " levels deep");
+            throw invalid(expr, "the expression is nested more than " + DEPTH_MAX + " levels deep");
         }
-        countTypeConstructor(node);
-        List<CelExpr> children = new ArrayList<>();
-        switch (node.getKind()) {
+        countTypeConstructor(expr);
+        ExpressionNode node = define(expr);
+        if (field != null) {
+            node.traits.add(Trait.SELECT_OPERAND);
+        }
+        switch (expr.getKind()) {
             // Each .map(x, {x: x}) doubles the size of a type, so the type checker would need exponential time.
-            case MAP, STRUCT -> throw invalid(node, "map and message literals are not supported");
-            case LIST -> children.addAll(node.list().elements());
+            case MAP, STRUCT -> throw invalid(expr, "map and message literals are not supported");
+            case LIST -> {
+                node.traits.add(Trait.COPIED);
+                expr.list().elements().forEach(element -> node.operands.add(analyze(element, null, depth + 1)));
+            }
             case IDENT -> {
                 // A name can start with a dot. A loop variable that hides a variable only adds a needless input.
-                String name = node.ident().name().replace(".", "");
+                String name = expr.ident().name().replace(".", "");
                 if (VARIABLES.contains(name)) {
-                    inputs.add(new Input(name, selectedFields.get(node.id())));
+                    node.variable = name;
+                    inputs.add(new Input(name, field));
+                } else if (name.startsWith("@")) {
+                    node.traits.add(Trait.ACCUMULATOR);
                 }
             }
             case SELECT -> {
-                selectedFields.put(node.select().operand().id(), node.select().field());
-                children.add(node.select().operand());
+                node.traits.add(Trait.SELECTION);
+                node.operands.add(analyze(expr.select().operand(), expr.select().field(), depth + 1));
+                node.operands.getLast().next = node;
             }
-            case COMPREHENSION -> {
-                children.add(node.comprehension().iterRange());
-                children.add(node.comprehension().loopStep()); // the other parts are generated by the macro
-            }
-            case CALL -> {
-                node.call().target().ifPresent(children::add);
-                children.addAll(node.call().args());
-                if (node.call().function().equals("matches") && children.size() == 2) {
-                    compilePattern(children.get(1));
-                } else if (PARSING_FUNCTIONS.contains(node.call().function())) {
-                    children.forEach(argument -> parsedArguments.add(argument.id()));
-                } else if (node.call().function().equals(Operator.INDEX.getFunction())) {
-                    selectIfConstant(children.get(0), children.get(1));
-                } else if (node.call().function().equals(Operator.IN.getFunction())) {
-                    selectIfConstant(children.get(1), children.get(0));
-                }
-            }
+            case COMPREHENSION -> analyzeLoop(expr.comprehension(), node, depth);
+            case CALL -> analyzeCall(expr.call(), node, depth);
             default -> {}
         }
-        children.forEach(child -> analyze(child, depth + 1));
+        return node;
     }
 
-    private void selectIfConstant(CelExpr operand, CelExpr field) {
-        if (field.constantOrDefault().getKind() == CelConstant.Kind.STRING_VALUE) {
-            selectedFields.put(operand.id(), field.constant().stringValue());
+    private ExpressionNode define(CelExpr expr) {
+        while (nodes.size() <= expr.id()) {
+            nodes.add(new ExpressionNode(nodes.size()));
         }
+        return node(expr.id());
+    }
+
+    private void analyzeLoop(CelExpr.CelComprehension loop, ExpressionNode node, int depth) {
+        node.operands.add(analyze(loop.iterRange(), null, depth + 1));
+        node.operands.getLast().traits.add(Trait.RANGE);
+        node.operands.add(analyze(loop.loopStep(), null, depth + 1));
+        // The macro has generated the other parts.
+        Stream.of(loop.accuInit(), loop.loopCondition(), loop.result())
+                .flatMap(part -> CelNavigableExpr.fromExpr(part).allNodes())
+                .forEach(generated -> define(generated.expr()).traits.add(Trait.ACCUMULATOR));
+    }
+
+    private void analyzeCall(CelExpr.CelCall call, ExpressionNode node, int depth) {
+        List<CelExpr> args = Stream.concat(call.target().stream(), call.args().stream()).toList();
+        String function = call.function();
+        if (function.equals("matches") && args.size() == 2) {
+            compilePattern(args.get(1));
+        }
+        int selected = function.equals(Operator.INDEX.getFunction())
+                ? 0
+                : function.equals(Operator.IN.getFunction()) ? 1 : -1;
+        String field = selected < 0 ? null : constantText(args.get(1 - selected));
+        for (int i = 0; i < args.size(); i++) {
+            node.operands.add(analyze(args.get(i), i == selected ? field : null, depth + 1));
+        }
+        if (selected == 0 || field != null) {
+            node.traits.add(Trait.SELECTION);
+        }
+        if (node.operands.stream().anyMatch(operand -> operand.is(Trait.ACCUMULATOR))) {
+            node.traits.add(Trait.ACCUMULATOR);
+        }
+        if (function.equals(Operator.LOGICAL_AND.getFunction())) {
+            node.traits.add(Trait.CONJUNCTION);
+        } else if (CONVERSIONS.contains(function)) {
+            node.traits.add(Trait.CONVERSION);
+        }
+        if (function.equals(Operator.CONDITIONAL.getFunction())) {
+            node.operands.getFirst().traits.add(Trait.CONDITION);
+        } else if (node.is(Trait.CONJUNCTION) || function.equals(Operator.LOGICAL_OR.getFunction())) {
+            node.operands.forEach(operand -> operand.traits.add(Trait.CONDITION));
+        } else if (!args.isEmpty()) {
+            node.operands.getLast().next = node;
+        }
+        if (PARSING_FUNCTIONS.contains(function)) {
+            node.operands.forEach(operand -> operand.traits.add(Trait.PARSED));
+        } else if (node.is(Trait.CONVERSION) || function.equals(Operator.ADD.getFunction())) {
+            node.operands.forEach(operand -> operand.traits.add(Trait.COPIED));
+        }
+    }
+
+    private static @Nullable String constantText(CelExpr expr) {
+        return expr.constantOrDefault().getKind() == CelConstant.Kind.STRING_VALUE
+                ? expr.constant().stringValue()
+                : null;
     }
 
     /**
@@ -259,10 +326,10 @@ final class FilterProgram {
     }
 
     private void compilePattern(CelExpr node) {
-        if (node.constantOrDefault().getKind() != CelConstant.Kind.STRING_VALUE) {
+        String literal = constantText(node);
+        if (literal == null) {
             throw invalid(node, "the pattern of matches() must be a string literal");
         }
-        String literal = node.constant().stringValue();
         RegularExpressions.validate(literal).ifPresent(problem -> {
             throw invalid(node, problem);
         });
@@ -280,6 +347,11 @@ final class FilterProgram {
 
     private ApiException invalid(CelSourceLocation at, String problem) {
         return new RequestError.InvalidRequest(purpose.setting, prefix(at) + ClientText.escape(problem)).asException();
+    }
+
+    /** Returns the start of a message about a node. */
+    String position(long id) {
+        return prefix(locate(source.getPositionsMap().getOrDefault(id, 0)));
     }
 
     /** Returns the line and column of an offset in the expression. */

@@ -1,8 +1,7 @@
 package io.millrace.coordinator.filter;
 
-import com.google.protobuf.ByteString;
+import com.google.protobuf.NullValue;
 import com.google.re2j.Pattern;
-import dev.cel.common.ast.CelExpr;
 import dev.cel.runtime.CelEvaluationException;
 import dev.cel.runtime.CelLateFunctionBindings;
 import dev.cel.runtime.CelRuntime.CelFunctionBinding;
@@ -10,43 +9,30 @@ import dev.cel.runtime.CelUnknownSet;
 import io.millrace.coordinator.filter.RecordFilter.Result;
 import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.protocol.record.StoredRecord;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The evaluation of a filter on the records of one read, with a cost limit for each record and one for the read. Not
  * thread-safe.
- *
- * <p>CEL-Java can limit only loop iterations, but a few iterations can build a value of exponential size. This class
- * therefore charges every intermediate value by its deep size, before an operator receives it. That covers all
- * operators that take linear time and memory. The others are charged separately, also in advance. One unit of cost
- * corresponds to one character.
  */
 public final class FilterScan {
-    private static final long RECORD_COST_MAX = 10_000_000;
     private static final long SCAN_COST_MAX = 30_000_000;
-    private static final int STEP_COST = 1_000;
-    private static final int ELEMENT_COST = 20;
     private static final int PATTERN_INSTRUCTION_COST = 4;
 
     private static final ExpressionError NOT_A_BOOL = ExpressionError.of("the result is not true or false");
 
-    /** An {@link Error}, because the interpreter catches exceptions in loops and logical operators, and continues. */
-    private static final class CostLimitError extends Error {
-        CostLimitError() {
-            super(null, null, false, false);
-        }
-    }
+    private record Running(FilterProgram program, EvaluationCost cost) {}
 
     private final @Nullable FilterProgram program;
+    private final @Nullable Set<String> jsonFields;
     private final SchemaLookup schemas;
     private @Nullable CelLateFunctionBindings functions;
-    private @Nullable FilterProgram running;
-    private long recordCost;
+    private @Nullable Running running;
     private long scanCost;
     private int failures;
     private @Nullable ExpressionError error;
@@ -56,6 +42,7 @@ public final class FilterScan {
 
     FilterScan(@Nullable FilterProgram program, SchemaLookup schemas) {
         this.program = program;
+        this.jsonFields = FilterProgram.jsonFieldsOf(program);
         this.schemas = schemas;
     }
 
@@ -64,7 +51,7 @@ public final class FilterScan {
         if (program == null) {
             return Result.MATCH;
         }
-        RecordVariables variables = new RecordVariables(record, schemas, null);
+        RecordVariables variables = new RecordVariables(record, schemas, jsonFields);
         return finish(variables, match(variables));
     }
 
@@ -77,7 +64,7 @@ public final class FilterScan {
             return matches ? Result.MATCH : Result.NO_MATCH;
         }
         error = value instanceof ExpressionError failed ? failed : NOT_A_BOOL;
-        return Result.FAILED;
+        return error.isMissingField() ? Result.MISSING : Result.FAILED;
     }
 
     /** Charges the decoding of a record after its last expression, and returns the final result. */
@@ -85,8 +72,8 @@ public final class FilterScan {
         if (variables.isDeferred()) {
             return Result.DEFERRED;
         }
-        scanCost += variables.cost();
-        failures += result == Result.FAILED ? 1 : 0;
+        scanCost += variables.decodedBytes();
+        failures += result.hasError() ? 1 : 0;
         return result;
     }
 
@@ -98,12 +85,12 @@ public final class FilterScan {
         return scanCost >= SCAN_COST_MAX;
     }
 
-    /** Returns the number of records with the result {@code FAILED}. */
+    /** Returns the number of records with the result {@code MISSING} or {@code FAILED}. */
     public int failures() {
         return failures;
     }
 
-    /** Returns why the filter has failed on the latest record. Call it only after the result {@code FAILED}. */
+    /** Returns why the latest record has the result {@code MISSING} or {@code FAILED}. */
     public ExpressionError error() {
         return Objects.requireNonNull(error);
     }
@@ -111,69 +98,54 @@ public final class FilterScan {
     /** Returns the value of an expression, or an {@link ExpressionError}. Each has the whole cost limit of a record. */
     @SuppressWarnings("Immutable") // The bindings belong to this scan, and are not shared through the runtime.
     Object evaluate(FilterProgram program, RecordVariables variables) {
-        running = program;
-        recordCost = 0;
         if (functions == null) {
             functions = CelLateFunctionBindings.from(
                     CelFunctionBinding.from("contains_string", String.class, String.class, this::contains),
                     CelFunctionBinding.from("matches_string", String.class, String.class, this::matches),
                     CelFunctionBinding.from("matches", String.class, String.class, this::matches));
         }
+        EvaluationCost cost = new EvaluationCost(variables);
+        EvaluationTrace trace = new EvaluationTrace(program, variables, cost);
+        running = new Running(program, cost);
         try {
-            Object result =
-                    program.executable().trace(variables, functions, (node, value) -> onStep(program, node, value));
-            return result instanceof CelUnknownSet ? ExpressionError.UNDECODABLE : result;
+            Object result = program.executable().trace(variables, functions, trace::onStep);
+            return result instanceof CelUnknownSet || result instanceof NullValue
+                    ? explain(program, variables, trace, ExpressionError.NULL_VALUE)
+                    : result;
         } catch (CelEvaluationException e) {
-            return program.inputs().stream().anyMatch(variables::lacks)
-                    ? ExpressionError.NO_KEY_OR_VALUE
-                    : errors.computeIfAbsent(ExpressionError.of(e, program), Function.identity());
-        } catch (CostLimitError e) {
+            return explain(program, variables, trace, ExpressionError.missing(e, program));
+        } catch (EvaluationCost.LimitError e) {
             return ExpressionError.TOO_EXPENSIVE;
         } catch (RuntimeException e) {
             return ExpressionError.UNEXPECTED;
         } finally {
-            scanCost += Math.min(recordCost, RECORD_COST_MAX);
+            scanCost += cost.total();
+            running = null;
         }
     }
 
-    private void onStep(FilterProgram program, CelExpr node, Object value) {
-        charge(STEP_COST);
-        if (value instanceof String text && program.isParsed(node)) {
-            charge((long) text.length() * text.length());
-        } else if (!(value instanceof Map && program.isSelectOperand(node))) {
-            chargeSize(value);
+    /** Returns why an evaluation has no result. */
+    private ExpressionError explain(
+            FilterProgram program, RecordVariables variables, EvaluationTrace trace, ExpressionError missingField) {
+        ExpressionError error = trace.failure();
+        if (error == null) {
+            error = program.inputs().stream()
+                    .flatMap(input -> variables.absenceOf(input.variable()).stream())
+                    .findFirst()
+                    .orElse(missingField);
         }
-    }
-
-    private void chargeSize(Object value) {
-        charge(ELEMENT_COST);
-        if (value instanceof String text) {
-            charge(text.length());
-        } else if (value instanceof ByteString bytes) {
-            charge(bytes.size());
-        } else if (value instanceof Collection<?> elements) {
-            elements.forEach(this::chargeSize);
-        } else if (value instanceof Map<?, ?> map) {
-            chargeSize(map.keySet());
-            chargeSize(map.values());
-        }
+        return errors.computeIfAbsent(error, Function.identity());
     }
 
     private boolean contains(String text, String part) {
-        charge((long) text.length() * part.length());
+        Objects.requireNonNull(running).cost().chargeText((long) text.length() * part.length());
         return text.contains(part);
     }
 
     private boolean matches(String text, String literal) {
-        Pattern pattern = Objects.requireNonNull(running).pattern(literal);
-        charge((text.length() + 1L) * pattern.programSize() * PATTERN_INSTRUCTION_COST);
+        Running evaluation = Objects.requireNonNull(running);
+        Pattern pattern = evaluation.program().pattern(literal);
+        evaluation.cost().chargeText((text.length() + 1L) * pattern.programSize() * PATTERN_INSTRUCTION_COST);
         return pattern.matcher(text).find();
-    }
-
-    private void charge(long cost) {
-        recordCost += cost;
-        if (recordCost > RECORD_COST_MAX) {
-            throw new CostLimitError();
-        }
     }
 }

@@ -9,7 +9,6 @@ import io.millrace.coordinator.filter.RecordFilter.Result;
 import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.Optional;
@@ -103,8 +102,7 @@ public final class RecordClassifier {
     private final SchemaLookup schemas;
     private final boolean classifies;
 
-    private final Set<String> jsonFields = new HashSet<>();
-    private boolean needsAllFields;
+    private final @Nullable Set<String> jsonFields;
 
     /** Lets the messages of one key share a string while the group tracks them. */
     private final Map<String, String> keys = new HashMap<>();
@@ -112,21 +110,12 @@ public final class RecordClassifier {
     /** The expressions may be empty. Throws like {@link RecordFilter#compileStored}, and names the setting. */
     public RecordClassifier(String filter, String priority, String key, SchemaLookup schemas) {
         this.schemas = schemas;
-        this.scan = compile(Purpose.FILTER, filter).scan(schemas);
-        this.level = new Attribute<>(compile(Purpose.PRIORITY, priority), 0, RecordClassifier::toLevel, NOT_A_LEVEL);
-        this.fairnessKey = new Attribute<>(compile(Purpose.FAIRNESS_KEY, key), "", this::toKey, NOT_A_KEY);
+        RecordFilter compiled = RecordFilter.compileStored(filter);
+        this.scan = compiled.scan(schemas);
+        this.level = new Attribute<>(RecordFilter.compile(Purpose.PRIORITY, priority), 0, RecordClassifier::toLevel, NOT_A_LEVEL);
+        this.fairnessKey = new Attribute<>(RecordFilter.compile(Purpose.FAIRNESS_KEY, key), "", this::toKey, NOT_A_KEY);
+        this.jsonFields = FilterProgram.jsonFieldsOf(compiled.program, level.program, fairnessKey.program);
         this.classifies = !priority.isEmpty() || !key.isEmpty();
-    }
-
-    private RecordFilter compile(Purpose purpose, String expression) {
-        RecordFilter compiled = RecordFilter.compile(purpose, expression);
-        if (compiled.program != null) {
-            compiled.program.inputs().stream()
-                    .filter(input -> input.variable().equals("json"))
-                    .forEach(input -> Optional.ofNullable(input.field())
-                            .ifPresentOrElse(jsonFields::add, () -> needsAllFields = true));
-        }
-        return compiled;
     }
 
     /** Applies the filter, and classifies a record that matches. Also returns DEFERRED once the read is exhausted. */
@@ -136,7 +125,7 @@ public final class RecordClassifier {
         } else if (!classifies) {
             return scan.test(record);
         }
-        var variables = new RecordVariables(record, schemas, needsAllFields ? null : jsonFields);
+        var variables = new RecordVariables(record, schemas, jsonFields);
         Result result = scan.match(variables);
         if (result == Result.MATCH) {
             level.update(variables);
@@ -149,7 +138,7 @@ public final class RecordClassifier {
 
     /** Passes the errors of the latest record to the listener, with their settings. The result is that record's. */
     public void reportErrors(Result result, BiConsumer<String, ExpressionError> listener) {
-        if (result == Result.FAILED) {
+        if (result.hasError()) {
             listener.accept(Purpose.FILTER.setting, scan.error());
         }
         if (result == Result.MATCH && level.latest.error() != null) {
@@ -158,6 +147,11 @@ public final class RecordClassifier {
         if (result == Result.MATCH && fairnessKey.latest.error() != null) {
             listener.accept(Purpose.FAIRNESS_KEY.setting, fairnessKey.latest.error());
         }
+    }
+
+    /** Returns why the latest record has the result FAILED. */
+    public ExpressionError filterError() {
+        return scan.error();
     }
 
     public int filterFailures() {
@@ -169,6 +163,11 @@ public final class RecordClassifier {
         StringBuilder signature = new StringBuilder("=");
         for (Input input : program.inputs()) {
             Object value = variables.find(input.variable()).orElse(null);
+            ExpressionError undecodable = variables.errorOf(input.variable());
+            if (undecodable != null) {
+                value = undecodable.message();
+                signature.append('!');
+            }
             if (input.field() != null && value instanceof Map<?, ?> fields) {
                 signature.append('.');
                 value = fields.get(input.field());

@@ -34,10 +34,17 @@ public final class RecordFilter {
     public enum Result {
         MATCH,
         NO_MATCH,
-        /** The expression failed or exceeded the cost limit. The caller skips the record and counts it. */
+        /** The record lacks what the expression reads. The caller skips the record and counts it. */
+        MISSING,
+        /** The record cannot be evaluated, and may be a match. The caller must not skip it silently. */
         FAILED,
         /** The read has used too many schemas. The caller must end it before this record, which is not its first. */
-        DEFERRED
+        DEFERRED;
+
+        /** Returns whether {@link FilterScan#error} describes this result. */
+        public boolean hasError() {
+            return this == MISSING || this == FAILED;
+        }
     }
 
     /** Null for the empty expression. */

@@ -1,9 +1,5 @@
 package io.millrace.coordinator.filter;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
-import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.google.protobuf.NullValue;
 import com.google.protobuf.util.Timestamps;
 import dev.cel.runtime.CelVariableResolver;
@@ -15,11 +11,8 @@ import io.millrace.schema.WireFormat;
 import io.millrace.schema.format.Budget;
 import io.millrace.schema.format.ParsedSchema;
 import io.millrace.schema.format.SchemaException;
-import java.io.IOException;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -31,20 +24,21 @@ import org.jspecify.annotations.Nullable;
  */
 final class RecordVariables implements CelVariableResolver {
     private static final long TIMESTAMP_MILLIS_MAX = Timestamps.toMillis(Timestamps.MAX_VALUE);
-    /** Without a shared table of field names, one record cannot affect the parsing of another. */
-    private static final JsonFactory JSON = JsonFactory.builder()
-            .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES)
-            .streamReadConstraints(StreamReadConstraints.builder()
-                    .maxNestingDepth(64)
-                    .maxTokenCount(100_000)
-                    .build())
-            .build();
+    private static final ExpressionError NO_TIMESTAMP = ExpressionError.missing("the record has no valid timestamp");
+    private static final ExpressionError UNKNOWN_SCHEMA =
+            ExpressionError.of("the value names a schema that is not registered");
+    private static final ExpressionError UNDECODABLE =
+            ExpressionError.of("the value does not fit its schema, or is too large or too deep to decode");
+
+    /** The read runs again when the schema is loaded. It should continue now, to find the other schemas that it needs. */
+    private static final ExpressionError PENDING = ExpressionError.missing("the schema is being loaded");
 
     private final StoredRecord record;
-    private final Map<String, Optional<Object>> decoded = new HashMap<>();
+    private final Map<String, Object> decoded = new HashMap<>();
+    private final JsonValues values = new JsonValues();
     private final SchemaLookup schemas;
     private final @Nullable Set<String> jsonFields;
-    private long cost;
+    private long decodedBytes;
     private boolean isDeferred;
 
     /** @param jsonFields the top-level fields of {@code json} to keep, or null for all. Others are only checked. */
@@ -56,33 +50,45 @@ final class RecordVariables implements CelVariableResolver {
 
     @Override
     public Optional<Object> find(String name) {
-        return decoded.computeIfAbsent(name, this::decode);
+        Object value = decoded.computeIfAbsent(name, this::decode);
+        return value instanceof ExpressionError ? Optional.empty() : Optional.ofNullable(value);
     }
 
-    long cost() {
-        return cost;
+    long decodedBytes() {
+        return decodedBytes;
+    }
+
+    long jsonValueCount() {
+        return values.count();
     }
 
     boolean isDeferred() {
         return isDeferred;
     }
 
-    /** Returns whether an input of an expression is the key or the value, and this record has none. */
-    boolean lacks(FilterProgram.Input input) {
-        return (input.variable().equals("key") && record.key() == null)
-                || (input.variable().equals("json") && record.value() == null);
+    /** Returns what the record lacks, if a variable that was used is null or has nothing to decode. */
+    Optional<ExpressionError> absenceOf(String name) {
+        return decoded.get(name) instanceof NullValue
+                ? Optional.of(ExpressionError.NO_KEY_OR_VALUE)
+                : Optional.ofNullable(errorOf(name)).filter(ExpressionError::isMissingField);
     }
 
-    private Optional<Object> decode(String name) {
+    /** Returns why a variable that was used is absent, or null. */
+    @Nullable ExpressionError errorOf(String name) {
+        return decoded.get(name) instanceof ExpressionError error ? error : null;
+    }
+
+    /** Returns the value of a variable, an {@link ExpressionError}, or null for another name. */
+    private @Nullable Object decode(String name) {
         return switch (name) {
-            case "key" -> Optional.of(text(record.key()));
-            case "headers" -> Optional.of(headers());
+            case "key" -> text(record.key());
+            case "headers" -> headers();
             case "timestamp" ->
                 record.timestampMillis() < 0 || record.timestampMillis() > TIMESTAMP_MILLIS_MAX
-                        ? Optional.empty()
-                        : Optional.of(Timestamps.fromMillis(record.timestampMillis()));
+                        ? NO_TIMESTAMP
+                        : Timestamps.fromMillis(record.timestampMillis());
             case "json" -> json();
-            default -> Optional.empty();
+            default -> null;
         };
     }
 
@@ -90,84 +96,53 @@ final class RecordVariables implements CelVariableResolver {
         if (bytes == null) {
             return NullValue.NULL_VALUE;
         }
-        cost += bytes.size();
+        decodedBytes += bytes.size();
         return bytes.toUtf8();
     }
 
     private Map<String, Object> headers() {
         Map<String, Object> headers = new LinkedHashMap<>();
         for (Header header : record.headers()) {
+            decodedBytes += header.key().length();
             headers.put(header.key(), text(header.value()));
         }
         return headers;
     }
 
-    private Optional<Object> json() {
+    private Object json() {
         Bytes value = record.value();
         if (value == null) {
-            return Optional.of(NullValue.NULL_VALUE);
+            return NullValue.NULL_VALUE;
         }
         WireFormat.Framed framed = WireFormat.parse(WireFormat.Part.VALUE, value, record.headers());
-        SchemaLookup.Entry entry = framed == null ? null : schemas.schema(framed.id());
-        // With an unknown id in a header, the value can still be plain JSON.
-        if (framed == null || entry == null || entry.status() == SchemaLookup.Status.UNKNOWN) {
-            cost += value.size();
-            return parse(value.toUtf8());
+        if (framed == null) {
+            return parse(value);
+        }
+        SchemaLookup.Entry entry = schemas.schema(framed.id());
+        if (entry.status() == SchemaLookup.Status.UNKNOWN) {
+            // With an unknown id in a header, the value can still be plain JSON.
+            Object parsed = parse(value);
+            return parsed instanceof ExpressionError ? UNKNOWN_SCHEMA : parsed;
+        } else if (entry.status() == SchemaLookup.Status.PENDING) {
+            return PENDING;
         }
         isDeferred = entry.status() == SchemaLookup.Status.OVER_LIMIT;
         ParsedSchema schema = entry.schema();
         Budget budget = Budget.forPayload(value.size());
         try {
-            return schema == null ? Optional.empty() : parse(schema.toJson(framed.payload(schema), budget));
+            Object parsed = schema == null
+                    ? UNDECODABLE
+                    : values.parse(schema.toJson(framed.payload(schema), budget), jsonFields);
+            return parsed instanceof ExpressionError error && error.isMissingField() ? UNDECODABLE : parsed;
         } catch (SchemaException e) {
-            return Optional.empty();
+            return UNDECODABLE;
         } finally {
-            cost += budget.spent();
+            decodedBytes += budget.spent();
         }
     }
 
-    private Optional<Object> parse(String text) {
-        try (JsonParser parser = JSON.createParser(text)) {
-            if (parser.nextToken() == null) {
-                return Optional.empty();
-            }
-            Object value = read(parser, jsonFields);
-            return parser.nextToken() == null ? Optional.of(value) : Optional.empty();
-        } catch (IOException e) {
-            return Optional.empty();
-        }
-    }
-
-    private static Object read(JsonParser parser, @Nullable Set<String> wanted) throws IOException {
-        return switch (parser.currentToken()) {
-            case START_OBJECT -> {
-                Map<String, Object> fields = new LinkedHashMap<>();
-                while (parser.nextValue() != JsonToken.END_OBJECT) {
-                    if (wanted == null || wanted.contains(parser.currentName())) {
-                        fields.put(parser.currentName(), read(parser, null));
-                    } else {
-                        parser.skipChildren();
-                    }
-                }
-                yield fields;
-            }
-            case START_ARRAY -> {
-                List<Object> elements = new ArrayList<>();
-                while (parser.nextToken() != JsonToken.END_ARRAY) {
-                    elements.add(read(parser, null));
-                }
-                yield elements;
-            }
-            case VALUE_NUMBER_INT -> {
-                if (parser.getNumberType() == JsonParser.NumberType.BIG_INTEGER) {
-                    yield parser.getDoubleValue();
-                }
-                yield parser.getLongValue(); // a double would round 64-bit ids
-            }
-            case VALUE_NUMBER_FLOAT -> parser.getDoubleValue() + 0.0; // in CEL-Java, -0.0 does not equal 0
-            case VALUE_STRING -> parser.getText();
-            case VALUE_TRUE, VALUE_FALSE -> parser.getBooleanValue();
-            default -> NullValue.NULL_VALUE;
-        };
+    private Object parse(Bytes value) {
+        decodedBytes += value.size();
+        return values.parse(value.toUtf8(), jsonFields);
     }
 }

@@ -2,6 +2,7 @@ package io.millrace.coordinator.route;
 
 import io.millrace.common.net.ClientText;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.filter.ExpressionError;
 import io.millrace.coordinator.filter.FilterScan;
 import io.millrace.coordinator.filter.RecordFilter;
 import io.millrace.coordinator.format.StoredRouteRecord.Definition;
@@ -191,32 +192,30 @@ public final class RouteWorker {
         Map<Long, String> rejections = new TreeMap<>();
         long next = read.nextOffset();
         long bytes = 0;
+        int failures = 0;
         int rejected = 0;
         String rejection = "";
         for (StoredRecord record : read.records()) {
-            Optional<String> problem = rules.check(record);
-            int size = InternalProducer.sizeOf(
-                    problem.map(reason -> deadLetter(step, record, reason)).orElse(record));
-            boolean isFull = scan.isExhausted()
-                    || rejections.size() == SCAN_REJECTIONS_MAX
-                    || (bytes > 0 && bytes + size > WriteId.BATCH_BYTES_MAX);
+            boolean isFull = scan.isExhausted() || rejections.size() == SCAN_REJECTIONS_MAX;
             RecordFilter.Result filtered = isFull ? RecordFilter.Result.DEFERRED : scan.test(record);
-            if (filtered == RecordFilter.Result.DEFERRED) {
-                next = record.offset();
-                break;
-            } else if (filtered != RecordFilter.Result.MATCH) {
-                if (filtered == RecordFilter.Result.FAILED && !scan.error().isMissingField()) {
-                    rejection = "the filter failed on offset " + record.offset() + " of partition "
-                            + step.progress().getPartition() + ": "
-                            + scan.error().message();
-                }
+            if (filtered == RecordFilter.Result.NO_MATCH || filtered == RecordFilter.Result.MISSING) {
+                failures += filtered.hasError() ? 1 : 0;
                 continue;
             }
+            boolean hasFailed = filtered == RecordFilter.Result.FAILED;
+            Optional<String> problem = hasFailed ? Optional.of(scan.error().asReason()) : rules.check(record);
+            int size = InternalProducer.sizeOf(
+                    problem.map(reason -> deadLetter(step, record, reason)).orElse(record));
+            if (filtered == RecordFilter.Result.DEFERRED || (bytes > 0 && bytes + size > WriteId.BATCH_BYTES_MAX)) {
+                next = record.offset();
+                break;
+            }
+            failures += hasFailed ? 1 : 0;
             if (problem.isPresent()) {
                 rejection = "rejected offset " + record.offset() + " of partition "
                         + step.progress().getPartition() + ": " + problem.get();
                 if (DeadLetterHeaders.hasReturnedTo(step.route().getSource(), record)) {
-                    rejected++; // another dead letter would return too, without end
+                    rejected += hasFailed ? 0 : 1; // another dead letter would return too, without end
                     continue;
                 }
                 rejections.put(record.offset(), problem.get());
@@ -227,7 +226,7 @@ public final class RouteWorker {
         long firstRead = read.records().isEmpty() ? next : read.records().get(0).offset();
         long expired =
                 step.gaps().countOffsets(step.progress().getNextOffset(), Math.min(firstRead, read.logStartOffset()));
-        RouteCounts counts = new RouteCounts(0, scan.failures(), rejected, expired, rejection);
+        RouteCounts counts = new RouteCounts(0, failures, rejected, expired, rejection);
         var result =
                 new StepResult.Scanned(selected, rejections, next, read.endOffset(), rules.partitionCount(), counts);
         return new Selected(result, read.sizeBytesBelow(next), bytes);
@@ -290,7 +289,12 @@ public final class RouteWorker {
                     .toCompletableFuture());
         }
         int found = read.records().size();
-        RouteCounts counts = new RouteCounts(found - letters.size(), 0, letters.size(), pending.size() - found, "");
+        // The scan has counted the records on which the filter has failed.
+        long rejected = read.records().stream()
+                .map(record -> step.progress().getRejectionsMap().get(record.offset()))
+                .filter(reason -> reason != null && !ExpressionError.isReason(reason))
+                .count();
+        RouteCounts counts = new RouteCounts(found - letters.size(), 0, rejected, pending.size() - found, "");
         return CompletableFuture.allOf(writes.toArray(CompletableFuture<?>[]::new))
                 .thenApply(done -> new StepResult.Copied(counts));
     }

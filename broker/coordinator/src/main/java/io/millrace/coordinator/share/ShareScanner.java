@@ -3,6 +3,7 @@ package io.millrace.coordinator.share;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.filter.RecordClassifier;
 import io.millrace.coordinator.filter.RecordFilter;
+import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.coordinator.schema.SchemaResolver;
@@ -216,8 +217,13 @@ public final class ShareScanner {
             if (filtered == RecordFilter.Result.DEFERRED) {
                 next = record.offset();
                 break;
-            } else if (filtered == RecordFilter.Result.MATCH) {
+            } else if (filtered == RecordFilter.Result.MATCH || filtered == RecordFilter.Result.FAILED) {
                 var message = describe(location, topic, record, classifier).setContinuesBatch(read.continuesBatch(i));
+                if (filtered == RecordFilter.Result.FAILED) {
+                    message.clearLevel().clearFairnessKey().setDelivery(StoredDelivery.newBuilder()
+                            .setStatus(StoredDelivery.Status.FAILED)
+                            .setReason(classifier.filterError().asReason()));
+                }
                 selectedBytes += message.getSizeBytes() - RecordBatch.HEADER_SIZE - headerOverheadBytes(record);
                 messages.add(message.build());
             }

@@ -46,23 +46,89 @@ class RecordFilterTest {
             NO_MATCH; json.id == 9007199254740992
             NO_MATCH; has(json.absent) && json.absent > 1
             MATCH;    json.absent > 1 || json.amount > 1
-            FAILED;   json.absent > 1
-            FAILED;   headers.absent != "eu"
+            MISSING;  json.absent > 1
+            MISSING;  headers.absent != "eu"
+            MISSING;  json.note > 1
+            MISSING;  json.note
+            MISSING;  json.note.a == 1
+            MISSING;  json.note.exists(it, true)
+            MISSING;  json.amount.currency == "EUR"
+            MISSING;  json.items[1].count > 1
+            MISSING;  int(headers["trace-id"]) > 1
+            MISSING;  json.items.all(item, item.price > 1)
+            MISSING;  json.absent == "order" && json.items > 1
+            MISSING;  json.items > 1 && json.absent == "order"
+            NO_MATCH; type(json.items) == int && json.items > 1
+            MATCH;    json.items > 1 || true
             FAILED;   json.items > 1
             FAILED;   json.amount
+            FAILED;   json.amount && true
+            FAILED;   json.amount.exists(it, true)
+            FAILED;   json.amount * 2 > 1
+            FAILED;   json.id * json.id > 1
+            FAILED;   int(key) > 1
+            FAILED;   json.absent > 1 || json.items > 1
+            FAILED;   json.items > 1 || json.absent > 1
+            FAILED;   json.note == null && json.items > 1
+            FAILED;   json.items.exists(item, item.price > 1 || item.sku > 1)
+            FAILED;   json.items.all(item, item.sku > 1)
+            FAILED;   json.items.filter(item, item.sku > 1) == []
             """)
     void evaluatesKeyHeadersTimestampAndJson(Result expected, String expression) {
         assertThat(test(expression, ORDER)).isEqualTo(expected);
     }
 
     @Test
-    void valueThatIsNotJsonFailsOnlyExpressionsThatNeedIt() {
-        String deep = "[".repeat(65) + "]".repeat(65);
-        for (String value : List.of("", "text", "{\"a\":", "[1", "1 2", deep, "[" + "0,".repeat(100_000) + "0]")) {
-            assertThat(test("json != 5", value)).isEqualTo(Result.FAILED);
-            assertThat(test("!has(json.a)", value)).isEqualTo(Result.FAILED);
+    void valueThatIsNotJsonHasNoFields() {
+        for (String value : List.of("", "text", "[INFO] started", "1 2")) {
+            assertThat(test("json != 5", value)).isEqualTo(Result.MISSING);
+            assertThat(test("!has(json.a)", value)).isEqualTo(Result.MISSING);
             assertThat(test("json.a == 1 || key != ''", value)).isEqualTo(Result.MATCH);
         }
+    }
+
+    @Test
+    void valueThatCannotBeParsedFailsOnlyExpressionsThatNeedIt() {
+        String deep = "[".repeat(65) + "]".repeat(65);
+        for (String value : List.of("{\"a\":", " {'a': 1}", "{} {}", deep, "[" + "1".repeat(1_001) + "]")) {
+            assertThat(test("json != 5", value)).isEqualTo(Result.FAILED);
+            assertThat(test("headers.absent == 'a' || !has(json.a)", value)).isEqualTo(Result.FAILED);
+            assertThat(test("headers.absent == 'a' && json.a == 1", value)).isEqualTo(Result.MISSING);
+            assertThat(test("key == '' && json.a == 1", value)).isEqualTo(Result.NO_MATCH);
+            assertThat(test("json.a == 1 || key != ''", value)).isEqualTo(Result.MATCH);
+        }
+    }
+
+    @Test
+    void byteOrderMarkIsIgnored() {
+        assertThat(test("json.amount > 100", "\uFEFF" + ORDER)).isEqualTo(Result.MATCH);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = ';', textBlock = """
+            {"count":1};               json.items.exists(item, item.count > 10)
+            0;                         json.items.all(it, it != null && it != 1) && size(json.items) > 500000
+            {"":{"":0},"a":0};         size(json.items) > 1
+            {"sku":"abc","count":1};   json.items.exists(it, it.count > 10 && it.sku.matches("^[a-z]{1,8}$"))
+            {"sku":"abc","count":1};   size(json.items.filter(it, it.count > 0).map(it, it.sku)) > 1
+            """)
+    void linearExpressionWorksOnARecordOfTheDefaultMaximumSize(String item, String filter) {
+        String items = (item + ",").repeat((1 << 20) / (item.length() + 1));
+
+        assertThat(test(filter, "{\"items\":[" + items + "{\"sku\":\"z\",\"count\":11}]}"))
+                .isEqualTo(Result.MATCH);
+    }
+
+    @Test
+    void loopPassesManyElementsWithoutTheField() {
+        assertThat(test("json.exists(item, item.count > 10)", "[" + "{},".repeat(5_000) + "{\"count\":11}]"))
+                .isEqualTo(Result.MATCH);
+    }
+
+    @Test
+    void largeTextCanBeSearched() {
+        assertThat(test("json.contains('urgent') && json.matches('[0-9]{4}$')", '"' + "a".repeat(1 << 20) + "urgent2027\""))
+                .isEqualTo(Result.MATCH);
     }
 
     @Test
@@ -130,9 +196,10 @@ class RecordFilterTest {
     @CsvSource(delimiter = ';', quoteCharacter = '"', textBlock = """
             true;  headers.level == 'a';  {};     line 1, column 8: the header or field 'level' is missing
             true;  headers[key] == 'a';   {};     a header or field is missing
-            false; int(key) > 5;          {};     a conversion such as int() cannot parse its text
-            false; headers.a > 5;         {};     line 1, column 11: a value is null or has the wrong type
-            false; json.a == 1;           secret; its value is not JSON
+            false; int(key) > 5;          {};     a conversion such as int() cannot use its value
+            false; headers.a > 5;         {};     line 1, column 11: a value has the wrong type
+            true;  json.a == 1;           secret; the value is not JSON
+            false; json.a == 1;           {secret; is not valid JSON
             false; json;                  1;      the result is not true or false
             """)
     void errorSaysWhyWithoutQuotingTheRecord(boolean isMissingField, String filter, String value, String message) {
@@ -140,7 +207,7 @@ class RecordFilterTest {
         FilterScan scan = RecordFilter.compileStored(filter).scan(SchemaLookup.none());
 
         assertThat(scan.test(new StoredRecord(0, 0, secret, Bytes.utf8(value), List.of(new Header("a", secret)))))
-                .isEqualTo(Result.FAILED);
+                .isEqualTo(isMissingField ? Result.MISSING : Result.FAILED);
         assertThat(scan.error().message()).contains(message).doesNotContain("secret");
         assertThat(scan.error().isMissingField()).isEqualTo(isMissingField);
     }
@@ -150,7 +217,7 @@ class RecordFilterTest {
     void recordWithoutAKeyOrValueOnlyLacksAField(String filter) {
         FilterScan scan = RecordFilter.compile(filter).scan(SchemaLookup.none());
 
-        assertThat(scan.test(new StoredRecord(0, 0, null, null, List.of()))).isEqualTo(Result.FAILED);
+        assertThat(scan.test(new StoredRecord(0, 0, null, null, List.of()))).isEqualTo(Result.MISSING);
         assertThat(scan.error().isMissingField()).isTrue();
     }
 
@@ -195,10 +262,15 @@ class RecordFilterTest {
                 "[b'a']" + ".map(x, x + x + x + x)".repeat(20) + " == []",
                 "[1]" + ".map(x, [x, x, x, x])".repeat(15) + ".all(x, x == x)",
                 "json.list.all(a, json == json)",
+                "json.list.map(a, json.time + json.time) == []", // within the work of this record, but not the heap
                 "json.text.contains(json.time)",
                 "json.text.matches('(a*b?){90}c')",
                 "duration(json.time) > duration('1s')")) {
-            assertThat(test(hostile + " || true", LARGE)).as(hostile).isEqualTo(Result.FAILED);
+            FilterScan scan = RecordFilter.compile(hostile + " || true").scan(SchemaLookup.none());
+            assertThat(scan.test(new StoredRecord(0, 0, Bytes.utf8("key"), Bytes.utf8(LARGE), List.of())))
+                    .as(hostile)
+                    .isEqualTo(Result.FAILED);
+            assertThat(scan.error()).as(hostile).isEqualTo(ExpressionError.TOO_EXPENSIVE);
         }
         assertThat(test("json.list.all(a, a == 0) && json.text.contains('aaa')", LARGE))
                 .isEqualTo(Result.MATCH);

@@ -30,6 +30,7 @@ final class OwnedPartition {
 
     static final int FETCH_WAIT_MILLIS = 5_000;
 
+    private static final long COMMIT_WAIT_MILLIS = 5_000;
     private static final long UNKNOWN = -1;
 
     /** A partition of a topic. The id distinguishes a recreated topic from its predecessor. */
@@ -57,6 +58,7 @@ final class OwnedPartition {
     private boolean requestInFlight;
     private long retryAtMillis = Long.MIN_VALUE;
     private long releaseAtMillis = Long.MAX_VALUE;
+    private long failAtMillis = Long.MAX_VALUE;
 
     private @Nullable OutboundResponse<FetchResponse> buffer;
     private int bufferIndex;
@@ -191,9 +193,18 @@ final class OwnedPartition {
         backOff();
         if (error instanceof PartitionError.OffsetOutOfRange) {
             phase = Phase.NEEDS_OFFSET_RANGE;
-        } else if (!isRetriable(error)) {
+        } else if (!isRetriable(error) && !(error instanceof PartitionError.FilterFailed && awaitsCommits())) {
             onFailure.accept(error);
         }
+    }
+
+    /**
+     * Returns whether the end of the stream should wait for the commit of the delivered records. Otherwise, each new
+     * stream would repeat them before it fails at the same record. A client that commits rarely still gets the error.
+     */
+    private boolean awaitsCommits() {
+        failAtMillis = Math.min(failAtMillis, clock.getAsLong() + COMMIT_WAIT_MILLIS);
+        return (uncommittedRecords() > 0 || hasUnconfirmedCommit()) && clock.getAsLong() < failAtMillis;
     }
 
     /**

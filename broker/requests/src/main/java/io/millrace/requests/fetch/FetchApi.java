@@ -280,7 +280,7 @@ public final class FetchApi {
                         deadline,
                         memory)
                 : context.fetchOffsetsOnly(target, mode, deadline);
-        fetched = filter.apply(fetched, request.getOffset(), memory);
+        fetched = filter.apply(fetched, target, request.getOffset(), memory);
         Function<PartitionReply.Fetched, OutboundResponse<FetchResponse>> response = found -> {
             access.require(context.caller(), Operation.READ, Resource.topic(target.topic())); // again, after the wait
             FetchResult result = FetchResult.of(found, format, request.getOffset(), limits.maxBytes());

@@ -268,7 +268,7 @@ final class PartitionSubscription {
         long waitUntil = gateway.nowMillis() + limits.waitMillis();
         PartitionRequest.Fetch fetch = new PartitionRequest.Fetch(offset, limits.maxBytes(), 1, waitUntil, mode);
         long deadline = waitUntil + requestTimeout.toMillis();
-        return filter.apply(context.fetch(target, fetch, deadline, memory), offset, memory)
+        return filter.apply(context.fetch(target, fetch, deadline, memory), target, offset, memory)
                 .thenApplyAsync(
                         fetched -> {
                             authorize();

@@ -6,9 +6,11 @@ import io.millrace.coordinator.filter.FilterScan;
 import io.millrace.coordinator.filter.RecordFilter;
 import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.coordinator.schema.SchemaResolver;
+import io.millrace.errors.PartitionError;
 import io.millrace.errors.RequestError;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.WorkBacklog;
+import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.raft.log.LogSlice;
 import java.util.concurrent.CompletableFuture;
@@ -76,9 +78,9 @@ final class ReadFilters {
                     : CompletableFuture.supplyAsync(this::compile, executor).thenCompose(filter -> read.get());
         }
 
-        /** Removes the records that do not match. The batches must be on the heap. */
+        /** Removes the records that do not match. The batches must be on the heap. Can fail with FILTER_FAILED. */
         CompletionStage<PartitionReply.Fetched> apply(
-                CompletionStage<PartitionReply.Fetched> read, long offset, ReadMemory memory) {
+                CompletionStage<PartitionReply.Fetched> read, PartitionTarget target, long offset, ReadMemory memory) {
             if (expression.isEmpty()) {
                 return read;
             }
@@ -87,7 +89,7 @@ final class ReadFilters {
                 memory.complete(fetched.batches().sizeBytes()); // for the time in the queue
                 return CompletableFuture.completedFuture(fetched)
                         .thenComposeAsync(
-                                slice -> schemas.run(context.owner(), () -> 0, lookup -> filter(slice, offset, lookup)),
+                                slice -> schemas.run(context.owner(), () -> 0, lookup -> filter(slice, target, offset, lookup)),
                                 executor);
             });
         }
@@ -106,12 +108,15 @@ final class ReadFilters {
             return RecordFilter.compile(expression);
         }
 
-        private PartitionReply.Fetched filter(PartitionReply.Fetched fetched, long offset, SchemaLookup lookup) {
+        private PartitionReply.Fetched filter(PartitionReply.Fetched fetched, PartitionTarget target, long offset, SchemaLookup lookup) {
             FilterScan scan = compile().scan(lookup);
             SliceFilter filter = new SliceFilter(scan, offset);
             LogSlice kept = filter.apply(fetched.batches());
             failures.add(lookup.hasPending() ? 0 : scan.failures());
             skippedBytes = Math.max(0, filter.storedBytes() - kept.sizeBytes());
+            filter.failedOffset().ifPresent(failed -> {
+                throw new PartitionError.FilterFailed(target.topic(), target.partition(), failed, scan.error().message()).asException();
+            });
             return new PartitionReply.Fetched(
                     fetched.requestId(),
                     kept,

@@ -10,10 +10,13 @@ import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.model.Payload;
 import java.io.ByteArrayOutputStream;
 import java.util.Iterator;
+import java.util.OptionalLong;
 
 /**
  * The filtering of the batches of one read. The result looks like a compacted log, so clients need no special handling.
  * Its last batch, which may be empty, ends before the first record that was not evaluated.
+ *
+ * <p>It also ends before a record on which the filter fails. The read that starts with that record gets the error.
  */
 final class SliceFilter {
     /** Compressed batches can grow a thousandfold, so the size of the read does not bound the work. */
@@ -24,6 +27,7 @@ final class SliceFilter {
     private long stopOffset = Long.MAX_VALUE;
     private long decodedBytes;
     private long storedBytes;
+    private OptionalLong failedOffset = OptionalLong.empty();
 
     SliceFilter(FilterScan scan, long fromOffset) {
         this.scan = scan;
@@ -59,6 +63,11 @@ final class SliceFilter {
         return storedBytes;
     }
 
+    /** Returns the offset of the first record of the read, if the filter has failed on it. */
+    OptionalLong failedOffset() {
+        return failedOffset;
+    }
+
     private boolean keeps(RecordCursor record) {
         if (record.offset() < fromOffset) {
             return false;
@@ -67,10 +76,14 @@ final class SliceFilter {
             stopOffset = Math.min(stopOffset, record.offset());
             return false;
         }
+        boolean isFirst = decodedBytes == 0;
         decodedBytes += record.sizeInBytes() + RecordLimits.headerOverheadBytes(record.headerCount());
         RecordFilter.Result result = scan.test(record.toRecord());
-        if (result == RecordFilter.Result.DEFERRED) {
+        if (result == RecordFilter.Result.DEFERRED || result == RecordFilter.Result.FAILED) {
             stopOffset = record.offset();
+        }
+        if (result == RecordFilter.Result.FAILED && isFirst) {
+            failedOffset = OptionalLong.of(record.offset());
         }
         return result == RecordFilter.Result.MATCH;
     }

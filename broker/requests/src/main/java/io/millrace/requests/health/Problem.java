@@ -94,8 +94,8 @@ public enum Problem {
     QUEUE_EXPRESSION_FAILING(
             Severity.WARNING,
             "Run millrace queue describe GROUP to see the error, and correct the expression or the producer. The"
-                    + " group has skipped the records on which its filter failed. To get them, run millrace queue"
-                    + " reset-offsets, which also repeats the later jobs."
+                    + " records on which the filter failed are dead letters. To deliver them, run millrace dlq"
+                    + " redrive."
                     + " The problem is reported for an hour, or until the expression changes."),
     UNREADABLE_RECORD(
             Severity.WARNING,

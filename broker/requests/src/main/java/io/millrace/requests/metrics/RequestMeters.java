@@ -64,7 +64,7 @@ public final class RequestMeters implements RequestListener {
                 .description("Bytes that Kafka clients fetched from this broker for partitions that it follows.")
                 .register(registry);
         FunctionCounter.builder("millrace.filter.failures", this, meters -> meters.filterFailures.getAsLong())
-                .description("Times that a record was skipped because a consumer's filter failed on it.")
+                .description("Times that a consumer's filter failed on a record, including missing fields.")
                 .register(registry);
         FunctionCounter.builder("millrace.schema.rejected.records", this, meters -> meters.schemaRefusals.getAsLong())
                 .description("Records that failed the schema validation of their topic.")

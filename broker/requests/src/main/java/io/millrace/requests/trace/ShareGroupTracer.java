@@ -170,9 +170,8 @@ final class ShareGroupTracer {
         FilterScan scan = RecordFilter.compileStored(group.getFilter()).scan(lookup);
         RecordFilter.Result filtered = scan.test(record);
         if (filtered != RecordFilter.Result.MATCH) {
-            String effect = filtered == RecordFilter.Result.FAILED
-                    ? "fails on it: " + scan.error().message()
-                    : "excludes it";
+            String effect = (filtered == RecordFilter.Result.FAILED ? "fails on it" : "excludes it")
+                    + (filtered.hasError() ? ": " + scan.error().message() : "");
             return message.setState(State.FILTERED).setSummary("The group's current filter " + effect + ".");
         } else if (group.getDeadLettered() > 0 && !letters.caveat().isEmpty()) {
             context.warnings().add("Dead letters may be missing: " + letters.caveat() + ".");

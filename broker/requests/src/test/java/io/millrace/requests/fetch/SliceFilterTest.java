@@ -8,6 +8,7 @@ import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.node.capacity.Owner;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
+import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.RecordBatches;
@@ -19,6 +20,7 @@ import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongFunction;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -53,15 +55,37 @@ class SliceFilterTest {
         assertThat(ends).containsExactly(4L, 8L, 12L, 16L, 20L);
     }
 
+    @Test
+    void readEndsBeforeAValueWithAnUnknownSchemaAndTheNextOneFails() {
+        RecordBatchBuilder builder = new RecordBatchBuilder(1 << 20);
+        for (Bytes value : List.of(Bytes.utf8("7"), Bytes.wrap(WireFormat.frame(99, new byte[] {14})), Bytes.utf8("7"))) {
+            assertThat(builder.tryAppend(42, null, value, List.of())).isTrue();
+        }
+        LogSlice log = LogSlice.of(Payload.wrap(builder.build().toByteArray()));
+        SchemaResolver resolver = new FakeSchemaSource().newResolver();
+        LongFunction<String> read = offset -> resolver.run(Owner.NONE, () -> 0, lookup -> {
+                    var filter = new SliceFilter(RecordFilter.compile("json == 7").scan(lookup), offset);
+                    long next = filter.apply(log).nextOffset();
+                    return filter.failedOffset().isPresent()
+                            ? "failed at " + filter.failedOffset().getAsLong()
+                            : "up to " + next;
+                })
+                .join();
+
+        assertThat(LongStream.range(0, 3).mapToObj(read)).containsExactly("up to 1", "failed at 1", "up to 3");
+    }
+
     @ParameterizedTest
     @ValueSource(ints = {100, 300}) // The limit is reached between two batches, or within one.
-    void binaryValuesCostOneRequestForEachReadAndHideNoRecord(int batchRecords) {
+    void unknownSchemaIdsCostOneRequestForEachReadAndHideNoRecord(int batchRecords) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         for (int base = 0; base < 1_200; base += batchRecords) {
             RecordBatchBuilder builder = new RecordBatchBuilder(1 << 20);
             for (int i = base; i < base + batchRecords; i++) {
-                byte[] value = WireFormat.frame(i == SchemaLookup.KEYS_MAX ? 1 : i + 2, new byte[] {14});
-                assertThat(builder.tryAppend(42, null, Bytes.wrap(value), List.of()))
+                boolean isKnown = i == SchemaLookup.KEYS_MAX;
+                Header id = new Header("__value_schema_id", Bytes.wrap(WireFormat.frame(isKnown ? 1 : i + 2, new byte[0])));
+                Bytes value = isKnown ? Bytes.wrap(new byte[] {14}) : Bytes.utf8("5");
+                assertThat(builder.tryAppend(42, null, value, List.of(id)))
                         .isTrue();
             }
             out.writeBytes(builder.build().toByteArray());

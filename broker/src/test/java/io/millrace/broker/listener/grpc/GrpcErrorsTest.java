@@ -126,6 +126,15 @@ class GrpcErrorsTest {
                         true,
                         "broker"),
                 row(
+                        new PartitionError.FilterFailed("t", 0, 7, "a value has the wrong type"),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.FILTER_FAILED,
+                        false,
+                        "topic",
+                        "partition",
+                        "offset",
+                        "problem"),
+                row(
                         new ClusterError.RoleChanged(2),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.ROLE_CHANGED,

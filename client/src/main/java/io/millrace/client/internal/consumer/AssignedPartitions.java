@@ -1,5 +1,6 @@
 package io.millrace.client.internal.consumer;
 
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.ConsumerStats;
@@ -204,10 +205,18 @@ final class AssignedPartitions {
         throwFirst(PartitionFetcher::failure);
     }
 
+    /** Returns whether an error is about a record, and the workers have not finished the records before it. */
+    private boolean awaitsHandlers(TopicPartition partition, MillraceException failure) {
+        synchronized (offsetTracker) {
+            return failure.errorCode() == ErrorCode.FILTER_FAILED
+                    && (deferred.containsKey(partition) || offsetTracker.hasRecordsInProgress(partition));
+        }
+    }
+
     private void throwFirst(Function<PartitionFetcher, @Nullable MillraceException> failureOf) {
         for (PartitionFetcher fetcher : fetchers.values()) {
             MillraceException failure = failureOf.apply(fetcher);
-            if (failure != null) {
+            if (failure != null && !awaitsHandlers(fetcher.partition(), failure)) {
                 fetcher.onFailureReported(failure);
                 throw ClientErrors.withCallerStack(failure);
             }

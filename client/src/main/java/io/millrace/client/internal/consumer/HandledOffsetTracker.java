@@ -110,6 +110,11 @@ final class HandledOffsetTracker {
         return progress != null && progress.contains(record);
     }
 
+    synchronized boolean hasRecordsInProgress(TopicPartition partition) {
+        Progress progress = partitions.get(partition);
+        return progress != null && !progress.inProgress.isEmpty();
+    }
+
     /**
      * Returns the offset that the handler of this record may commit. It never passes an in-progress record whose own
      * handler has not reported it as handled.

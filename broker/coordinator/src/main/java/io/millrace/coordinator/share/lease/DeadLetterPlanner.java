@@ -1,5 +1,6 @@
 package io.millrace.coordinator.share.lease;
 
+import io.millrace.coordinator.filter.ExpressionError;
 import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.coordinator.share.protocol.MessageLocation;
 import io.millrace.coordinator.share.protocol.ShareEffect;
@@ -59,9 +60,13 @@ public final class DeadLetterPlanner {
         index.setDeadLettersFailing(!failuresByNumber.isEmpty());
         if (!state.settings().deadLetters()) {
             state.finish(
-                    index.failedBySource.values().stream().flatMap(Set::stream).toList(),
+                    index.failedBySource.values().stream()
+                            .flatMap(Set::stream)
+                            .filter(message -> !hasFailedInFilter(message))
+                            .toList(),
                     ShareEffect.Outcome.DISCARDED);
-        } else if (!index.failedBySource.isEmpty()) {
+        }
+        if (!index.failedBySource.isEmpty()) {
             commitIntents(index);
         }
         Set<Long> inFlight = Set.copyOf(numbersByEffect.values());
@@ -84,6 +89,11 @@ public final class DeadLetterPlanner {
                         state.deadLetterAuthor().isEmpty()));
             }
         });
+    }
+
+    /** No consumer has seen such a message, so it becomes a dead letter even in a group that discards failed ones. */
+    private static boolean hasFailedInFilter(MessageRange failed) {
+        return failed.delivery().getCount() == 0 && ExpressionError.isReason(failed.delivery().getReason());
     }
 
     /**

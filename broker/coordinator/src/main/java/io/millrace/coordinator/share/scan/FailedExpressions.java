@@ -2,6 +2,7 @@ package io.millrace.coordinator.share.scan;
 
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.share.protocol.ShareResult.ExpressionFailure;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.ExpressionFailures;
 import java.util.LinkedHashMap;
@@ -50,6 +51,7 @@ public final class FailedExpressions {
                         .setSummary(ExpressionFailures.newBuilder()
                                 .setSetting(tally.latest().setting())
                                 .setCount(tally.count())
+                                .setDeadLettered(tally.latest().setting().equals(ShareSettings.FILTER) && !tally.latest().isMissingField())
                                 .setLastError(tally.latest().error())
                                 .setPartition(tally.partition().partition())
                                 .setOffset(tally.latest().offset()))

@@ -1,5 +1,6 @@
 package io.millrace.coordinator.share.scan;
 
+import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredLaneChunk.Kind;
 import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.format.StoredShareMessages;
@@ -58,6 +59,11 @@ final class MessageIntake {
      */
     boolean add(StoredShareMessage found, Lane.@Nullable Chunk source) {
         StoredShareMessage message = withGroupFields(found, source);
+        if (message.getDelivery().getStatus() == StoredDelivery.Status.FAILED) {
+            // The filter has failed on it. A lane would forget that, and each dead letter needs a range of its own.
+            endRange();
+            return track(message);
+        }
         boolean keyOrdered = state.settings().keyOrdered();
         int firstStage = source == null ? 0 : STAGES.indexOf(source.lane.id.kind()) + 1;
         int endStage = keyOrdered ? STAGES.size() : state.settings().classifies() ? STAGES.indexOf(Kind.KEY) : 0;
