@@ -62,7 +62,10 @@ class FilterFailureTest {
         CLIENT.admin().createTopic(topic, 1, 1);
         try (Producer producer = CLIENT.newProducer()) {
             producer.sendBatch(List.of(
-                            record(topic, "large", "{\"items\": [" + "{\"count\":1},".repeat(1_499) + "{\"count\":11}]}"),
+                            record(
+                                    topic,
+                                    "large",
+                                    "{\"items\": [" + "{\"count\":1},".repeat(1_499) + "{\"count\":11}]}"),
                             record(topic, "refund", "{\"amount\": 5}"),
                             record(topic, "text", "ping"),
                             record(topic, "mistyped", MISTYPED),
@@ -154,7 +157,12 @@ class FilterFailureTest {
             assertThat(receive(queue, 2)).containsExactly("large", "small");
             Await.until(
                     "there is a dead letter",
-                    () -> CLIENT.queueAdmin().describeGroup(name).partitions().getFirst().deadLettered() > 0);
+                    () -> CLIENT.queueAdmin()
+                                    .describeGroup(name)
+                                    .partitions()
+                                    .getFirst()
+                                    .deadLettered()
+                            > 0);
             assertThat(CLIENT.queueAdmin().listDeadLetters(name, name, 10))
                     .singleElement()
                     .returns(3L, DeadLetter::originalOffset)
@@ -188,18 +196,28 @@ class FilterFailureTest {
         createOrders("source");
         CLIENT.admin().createTopic("target", 1, 1);
         CLIENT.routes().create("route", "source", "target", FILTER, true);
-        Await.until("the route has finished", () -> CLIENT.routes().describe("route").lag() == 0
-                && CLIENT.routes().describe("route").routedRecords() > 0);
+        Await.until(
+                "the route has finished",
+                () -> CLIENT.routes().describe("route").lag() == 0
+                        && CLIENT.routes().describe("route").routedRecords() > 0);
 
-        assertThat(CLIENT.reader("target", 0).fetch(0, FetchOptions.DEFAULT).join().records())
+        assertThat(CLIENT.reader("target", 0)
+                        .fetch(0, FetchOptions.DEFAULT)
+                        .join()
+                        .records())
                 .map(it -> Objects.requireNonNull(it.key()).toUtf8())
                 .containsExactly("large", "small");
-        assertThat(CLIENT.reader("source.dlq", 0).fetch(0, FetchOptions.DEFAULT).join().records())
+        assertThat(CLIENT.reader("source.dlq", 0)
+                        .fetch(0, FetchOptions.DEFAULT)
+                        .join()
+                        .records())
                 .singleElement()
                 .returns(Bytes.utf8("mistyped"), it -> it.key())
                 .satisfies(letter -> assertThat(letter.headers())
                         .anyMatch(header -> header.key().equals("dlq.failure.reason")
-                                && Objects.requireNonNull(header.value()).toUtf8().contains("wrong type")));
+                                && Objects.requireNonNull(header.value())
+                                        .toUtf8()
+                                        .contains("wrong type")));
         assertThat(CLIENT.routes().describe("route"))
                 .returns(3L, it -> it.filterFailures())
                 .returns(0L, it -> it.rejectedRecords());
@@ -211,7 +229,7 @@ class FilterFailureTest {
             List<QueueMessage> messages = queue.receive(1, WAIT);
             assertThat(messages).as("the message after %s", keys).hasSize(1);
             keys.add(keyOf(messages.getFirst().record()));
-            messages.getFirst().ack();
+            messages.getFirst().ack().join();
         }
         return keys;
     }

@@ -465,7 +465,8 @@ class WorkQueueTest {
         assertThat(cli("queue consume levels -n 1 -g levels")).isEqualTo("c\n");
 
         admin.alterGroup("levels", Map.of("max.retries", "1"));
-        assertThat(cli("queue describe levels")).containsPattern("filter +2 +dead letter +levels-0@1 +line 1, column 4: a conversion");
+        assertThat(cli("queue describe levels"))
+                .containsPattern("filter +2 +dead letter +levels-0@1 +line 1, column 4: a conversion");
         JsonConvention convention = new JsonConvention();
         convention.check("queue describe", new ObjectMapper().readTree(cli("queue describe levels --json")));
         assertThat(convention.violations()).isEmpty();

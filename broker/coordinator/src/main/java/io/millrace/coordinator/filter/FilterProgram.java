@@ -269,14 +269,14 @@ final class FilterProgram {
     }
 
     private void analyzeCall(CelExpr.CelCall call, ExpressionNode node, int depth) {
-        List<CelExpr> args = Stream.concat(call.target().stream(), call.args().stream()).toList();
+        List<CelExpr> args =
+                Stream.concat(call.target().stream(), call.args().stream()).toList();
         String function = call.function();
         if (function.equals("matches") && args.size() == 2) {
             compilePattern(args.get(1));
         }
-        int selected = function.equals(Operator.INDEX.getFunction())
-                ? 0
-                : function.equals(Operator.IN.getFunction()) ? 1 : -1;
+        int selected =
+                function.equals(Operator.INDEX.getFunction()) ? 0 : function.equals(Operator.IN.getFunction()) ? 1 : -1;
         String field = selected < 0 ? null : constantText(args.get(1 - selected));
         for (int i = 0; i < args.size(); i++) {
             node.operands.add(analyze(args.get(i), i == selected ? field : null, depth + 1));

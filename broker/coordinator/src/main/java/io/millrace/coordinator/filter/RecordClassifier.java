@@ -112,7 +112,8 @@ public final class RecordClassifier {
         this.schemas = schemas;
         RecordFilter compiled = RecordFilter.compileStored(filter);
         this.scan = compiled.scan(schemas);
-        this.level = new Attribute<>(RecordFilter.compile(Purpose.PRIORITY, priority), 0, RecordClassifier::toLevel, NOT_A_LEVEL);
+        this.level = new Attribute<>(
+                RecordFilter.compile(Purpose.PRIORITY, priority), 0, RecordClassifier::toLevel, NOT_A_LEVEL);
         this.fairnessKey = new Attribute<>(RecordFilter.compile(Purpose.FAIRNESS_KEY, key), "", this::toKey, NOT_A_KEY);
         this.jsonFields = FilterProgram.jsonFieldsOf(compiled.program, level.program, fairnessKey.program);
         this.classifies = !priority.isEmpty() || !key.isEmpty();

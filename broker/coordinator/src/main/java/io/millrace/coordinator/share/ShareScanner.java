@@ -220,9 +220,11 @@ public final class ShareScanner {
             } else if (filtered == RecordFilter.Result.MATCH || filtered == RecordFilter.Result.FAILED) {
                 var message = describe(location, topic, record, classifier).setContinuesBatch(read.continuesBatch(i));
                 if (filtered == RecordFilter.Result.FAILED) {
-                    message.clearLevel().clearFairnessKey().setDelivery(StoredDelivery.newBuilder()
-                            .setStatus(StoredDelivery.Status.FAILED)
-                            .setReason(classifier.filterError().asReason()));
+                    message.clearLevel()
+                            .clearFairnessKey()
+                            .setDelivery(StoredDelivery.newBuilder()
+                                    .setStatus(StoredDelivery.Status.FAILED)
+                                    .setReason(classifier.filterError().asReason()));
                 }
                 selectedBytes += message.getSizeBytes() - RecordBatch.HEADER_SIZE - headerOverheadBytes(record);
                 messages.add(message.build());

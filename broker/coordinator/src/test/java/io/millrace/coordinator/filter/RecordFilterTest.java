@@ -127,7 +127,9 @@ class RecordFilterTest {
 
     @Test
     void largeTextCanBeSearched() {
-        assertThat(test("json.contains('urgent') && json.matches('[0-9]{4}$')", '"' + "a".repeat(1 << 20) + "urgent2027\""))
+        assertThat(test(
+                        "json.contains('urgent') && json.matches('[0-9]{4}$')",
+                        '"' + "a".repeat(1 << 20) + "urgent2027\""))
                 .isEqualTo(Result.MATCH);
     }
 

@@ -89,7 +89,8 @@ final class ReadFilters {
                 memory.complete(fetched.batches().sizeBytes()); // for the time in the queue
                 return CompletableFuture.completedFuture(fetched)
                         .thenComposeAsync(
-                                slice -> schemas.run(context.owner(), () -> 0, lookup -> filter(slice, target, offset, lookup)),
+                                slice -> schemas.run(
+                                        context.owner(), () -> 0, lookup -> filter(slice, target, offset, lookup)),
                                 executor);
             });
         }
@@ -108,14 +109,20 @@ final class ReadFilters {
             return RecordFilter.compile(expression);
         }
 
-        private PartitionReply.Fetched filter(PartitionReply.Fetched fetched, PartitionTarget target, long offset, SchemaLookup lookup) {
+        private PartitionReply.Fetched filter(
+                PartitionReply.Fetched fetched, PartitionTarget target, long offset, SchemaLookup lookup) {
             FilterScan scan = compile().scan(lookup);
             SliceFilter filter = new SliceFilter(scan, offset);
             LogSlice kept = filter.apply(fetched.batches());
             failures.add(lookup.hasPending() ? 0 : scan.failures());
             skippedBytes = Math.max(0, filter.storedBytes() - kept.sizeBytes());
             filter.failedOffset().ifPresent(failed -> {
-                throw new PartitionError.FilterFailed(target.topic(), target.partition(), failed, scan.error().message()).asException();
+                throw new PartitionError.FilterFailed(
+                                target.topic(),
+                                target.partition(),
+                                failed,
+                                scan.error().message())
+                        .asException();
             });
             return new PartitionReply.Fetched(
                     fetched.requestId(),

@@ -58,13 +58,15 @@ class SliceFilterTest {
     @Test
     void readEndsBeforeAValueWithAnUnknownSchemaAndTheNextOneFails() {
         RecordBatchBuilder builder = new RecordBatchBuilder(1 << 20);
-        for (Bytes value : List.of(Bytes.utf8("7"), Bytes.wrap(WireFormat.frame(99, new byte[] {14})), Bytes.utf8("7"))) {
+        for (Bytes value :
+                List.of(Bytes.utf8("7"), Bytes.wrap(WireFormat.frame(99, new byte[] {14})), Bytes.utf8("7"))) {
             assertThat(builder.tryAppend(42, null, value, List.of())).isTrue();
         }
         LogSlice log = LogSlice.of(Payload.wrap(builder.build().toByteArray()));
         SchemaResolver resolver = new FakeSchemaSource().newResolver();
         LongFunction<String> read = offset -> resolver.run(Owner.NONE, () -> 0, lookup -> {
-                    var filter = new SliceFilter(RecordFilter.compile("json == 7").scan(lookup), offset);
+                    var filter =
+                            new SliceFilter(RecordFilter.compile("json == 7").scan(lookup), offset);
                     long next = filter.apply(log).nextOffset();
                     return filter.failedOffset().isPresent()
                             ? "failed at " + filter.failedOffset().getAsLong()
@@ -83,10 +85,10 @@ class SliceFilterTest {
             RecordBatchBuilder builder = new RecordBatchBuilder(1 << 20);
             for (int i = base; i < base + batchRecords; i++) {
                 boolean isKnown = i == SchemaLookup.KEYS_MAX;
-                Header id = new Header("__value_schema_id", Bytes.wrap(WireFormat.frame(isKnown ? 1 : i + 2, new byte[0])));
+                Header id =
+                        new Header("__value_schema_id", Bytes.wrap(WireFormat.frame(isKnown ? 1 : i + 2, new byte[0])));
                 Bytes value = isKnown ? Bytes.wrap(new byte[] {14}) : Bytes.utf8("5");
-                assertThat(builder.tryAppend(42, null, value, List.of(id)))
-                        .isTrue();
+                assertThat(builder.tryAppend(42, null, value, List.of(id))).isTrue();
             }
             out.writeBytes(builder.build().toByteArray());
         }

@@ -28,12 +28,19 @@ class SqsFilterTest extends SqsTestBase {
             sqs.sendMessage(request -> request.queueUrl(url).messageBody(body));
         }
 
-        assertThat(sqs.receiveMessage(request -> request.queueUrl(url).maxNumberOfMessages(10).waitTimeSeconds(20))
+        assertThat(sqs.receiveMessage(request ->
+                                request.queueUrl(url).maxNumberOfMessages(10).waitTimeSeconds(20))
                         .messages())
                 .map(Message::body)
                 .containsExactly(large);
-        var list = ListDeadLettersRequest.newBuilder().setGroup("orders").setTopic("orders").build();
+        var list = ListDeadLettersRequest.newBuilder()
+                .setGroup("orders")
+                .setTopic("orders")
+                .build();
         Await.until("there is a dead letter", () -> groups.listDeadLetters(list).getDeadLettersCount() > 0);
-        assertThat(groups.listDeadLetters(list).getDeadLettersList()).singleElement().asString().contains("the filter failed", "not valid JSON");
+        assertThat(groups.listDeadLetters(list).getDeadLettersList())
+                .singleElement()
+                .asString()
+                .contains("the filter failed", "not valid JSON");
     }
 }

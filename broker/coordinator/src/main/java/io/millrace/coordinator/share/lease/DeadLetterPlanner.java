@@ -93,7 +93,8 @@ public final class DeadLetterPlanner {
 
     /** No consumer has seen such a message, so it becomes a dead letter even in a group that discards failed ones. */
     private static boolean hasFailedInFilter(MessageRange failed) {
-        return failed.delivery().getCount() == 0 && ExpressionError.isReason(failed.delivery().getReason());
+        return failed.delivery().getCount() == 0
+                && ExpressionError.isReason(failed.delivery().getReason());
     }
 
     /**
