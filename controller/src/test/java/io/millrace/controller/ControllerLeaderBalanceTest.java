@@ -262,6 +262,41 @@ class ControllerLeaderBalanceTest {
     }
 
     @Test
+    void onlyALastingImbalanceMovesLeaders() {
+        advance(CYCLE);
+        advance(SETTLE);
+        for (int burst = 0; burst < 3; burst++) {
+            runCycles(1, 1, 2, 3, 1, 2, 3);
+            assertThat(describe().leaderBalance()).isEqualTo("balanced");
+            runCycles(12, 1, 1, 3, 1, 3, 3);
+            assertThat(describe().leaderBalance()).isEqualTo("waiting to see whether an imbalance lasts");
+        }
+        replicas.expectNoMessage(Duration.ZERO);
+
+        runCycles(1, 1, 1, 3, 1, 3, 3);
+        assertThat(next().message().target()).hasValue(2);
+    }
+
+    @Test
+    void imbalanceAfterARestartWaitsOnlyForTheSettleTime() {
+        advance(CYCLE);
+        advance(SETTLE);
+        runCycles(1, 1, 2, 3, 1, 2, 3);
+        liveness.publish(Samples.live(1, 3));
+        advance(CYCLE);
+        liveness.publish(Samples.live(1, 2, 3));
+        runCycleWhileUnbalanced();
+        assertThat(next().message().target()).hasValue(2);
+    }
+
+    private void runCycles(int count, Integer... leaders) {
+        for (int i = 0; i < count; i++) {
+            reportLeaders(leaders);
+            advance(CYCLE);
+        }
+    }
+
+    @Test
     void brokerThatHasJustLeftPausesBalancing() {
         advance(CYCLE);
         advance(SETTLE);

@@ -23,6 +23,8 @@ public record BalancerSettings(
     /** The fraction of {@link #threshold} at which balancing stops. */
     static final double STOP_FRACTION = 1.0 / 3;
 
+    private static final int SETTLE_TIMES_PER_IMBALANCE = 4;
+
     /** @throws IllegalArgumentException if a value is out of range */
     public BalancerSettings {
         if (!(threshold > 0 && threshold <= 10) || movesMax < 1) {
@@ -30,6 +32,14 @@ public record BalancerSettings(
                     "threshold must be above 0 and at most 10, and movesMax at least 1, but they are " + threshold
                             + " and " + movesMax);
         }
+    }
+
+    /**
+     * Returns how long an imbalance must last, unless a broker's joining or leaving has caused it. The rates are smoothed
+     * over 30 seconds, so a burst of traffic stays visible for several times as long.
+     */
+    public long imbalanceMillisMin() {
+        return SETTLE_TIMES_PER_IMBALANCE * settleMillis;
     }
 
     /** Returns the settings for a manual rebalance, which balances as far as possible in one plan. */

@@ -1,5 +1,6 @@
 package io.millrace.controller.balance;
 
+import io.millrace.protocol.TopicName;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
@@ -27,8 +28,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Passive partitions have no weight and are never transferred, because a transfer would wake them.
  *
- * <p>The spread of each topic matters more than the totals: no transfer concentrates one, and those that spread one are
- * made even if the totals are even ({@link TopicSpread}).
+ * <p>The spread of each topic matters more than the totals, so no transfer concentrates one ({@link TopicSpread}). If
+ * the totals are even, only a topic whose own imbalance exceeds the threshold is spread. Coordinators are then left
+ * alone, because each has to load its state after a transfer.
  *
  * <p>Balancing terminates for three reasons. Each transfer lowers the sum of squared loads, and must leave the target
  * below the source's previous load by a margin. Balancing starts at one threshold and stops at a lower one. A
@@ -125,6 +127,8 @@ public final class LeaderBalancer {
     private double mean;
 
     private boolean unbalanced;
+    /** Whether the totals were uneven before the first transfer. */
+    private boolean startedUnbalanced;
     /** Whether a broker has busy partitions left for the next plan, which will fill the brokers below the mean. */
     private boolean deferred;
 
@@ -149,6 +153,7 @@ public final class LeaderBalancer {
         NavigableMap<Integer, Double> before = relativeToMean();
         unbalanced = history.balancing();
         updateUnbalanced();
+        startedUnbalanced = unbalanced;
         pass(true, ANY_GAP);
         GAPS.forEach(gap -> pass(false, gap * mean));
         pass(false, ANY_GAP);
@@ -312,15 +317,21 @@ public final class LeaderBalancer {
             }
             double difference = from.load - to.load - partition.weight() * (1 / from.capacity + 1 / to.capacity) / 2;
             TopicSpread.Effect effect = topics.effectOf(partition.id().topicId(), from.id, id, partition.weight());
-            boolean spreads = effect == TopicSpread.Effect.SPREADS;
+            boolean spreads = effect == TopicSpread.Effect.SPREADS && isWorthSpreading(partition, from, to);
             boolean evensTotals =
                     unbalanced && (!deferred || from.load > mean) && difference >= BalancerSettings.MARGIN * mean;
-            if ((spreads || (evensTotals && effect == TopicSpread.Effect.NEUTRAL))
+            if ((spreads || (evensTotals && effect != TopicSpread.Effect.CONCENTRATES))
                     && (best == null || (spreads == best.spreadsTopic ? difference > best.difference : spreads))) {
                 best = new Step(partition, from, to, difference, spreads);
             }
         }
         return best;
+    }
+
+    private boolean isWorthSpreading(Candidate partition, Broker from, Broker to) {
+        return startedUnbalanced
+                || (!TopicName.COORDINATOR_TOPICS.contains(partition.topic())
+                        && topics.isUneven(partition.id().topicId(), from.id, to.id, settings.threshold()));
     }
 
     private void apply(Step step) {

@@ -59,6 +59,13 @@ public final class TopicSpread {
                 : Effect.CONCENTRATES;
     }
 
+    /** Returns whether one of two brokers has more of a topic's load than their mean, by more than a fraction of it. */
+    boolean isUneven(long topicId, int from, int to, double fraction) {
+        double onSource = share(topicId, from).weight / capacity.applyAsDouble(from);
+        double onTarget = share(topicId, to).weight / capacity.applyAsDouble(to);
+        return onSource - onTarget > fraction * (onSource + onTarget);
+    }
+
     /** Returns false if no move between these brokers spreads the topic, whatever the partition weighs. */
     public boolean spreadsByCount(long topicId, int from, int to) {
         int onSource = share(topicId, from).partitions;

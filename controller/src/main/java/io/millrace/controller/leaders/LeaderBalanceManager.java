@@ -1,5 +1,6 @@
 package io.millrace.controller.leaders;
 
+import io.millrace.controller.balance.ImbalanceTimer;
 import io.millrace.controller.Controller;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
@@ -79,11 +80,12 @@ public final class LeaderBalanceManager {
     private final ClusterLoad load = new ClusterLoad();
     private final Memo<ReplicaWeights> weights = new Memo<>();
     private final Memo<PartitionHealth> health = new Memo<>();
+    private final ImbalanceTimer imbalance = new ImbalanceTimer();
     private LiveBrokers lastSeen = LiveBrokers.NONE;
     private BalanceHistory history;
     private String status = "";
 
-    /** The latest automatic plan. It is reused only if it is empty, because transfers advance {@link #lastId}. */
+    /** The latest automatic plan. It is reused until it is carried out, because transfers advance {@link #lastId}. */
     private final Memo<LeaderBalancer.Plan> latestPlan = new Memo<>();
     /** When each round ended whose partitions are still in their cooldown. */
     private final NavigableSet<Long> roundsEndedMillis = new TreeSet<>();
@@ -175,6 +177,10 @@ public final class LeaderBalanceManager {
                         roundsEndedMillis.size(),
                         lastId),
                 () -> LeaderBalancer.plan(input, history, settings.get()));
+        if (imbalance.mustWait(plan, settings.get(), input.nowMillis())) {
+            status = "waiting to see whether an imbalance lasts";
+            return;
+        }
         history = plan.history();
         status = plan.blockedReason().isPresent()
                 ? "blocked: " + plan.blockedReason().get()

@@ -47,6 +47,15 @@ class LeaderBalancerTest {
     }
 
     @Example
+    void smallImbalanceMovesNothing() {
+        SimulatedLeaders cluster = new SimulatedLeaders(3, 60, 3);
+        cluster.leaders.replaceAll((id, leader) -> id.partition() < 21 ? 1 : id.partition() < 41 ? 2 : 3);
+        LeaderBalancer.Plan plan = plan(cluster.balancerInput(id -> 0));
+        assertThat(plan.loads().get(1)).isCloseTo(1.05, within(1e-9));
+        assertThat(plan.moves()).isEmpty();
+    }
+
+    @Example
     void leadershipReturnsToThePreferredLeaderInOnePlanAfterARestart() {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 24, 3);
         cluster.restart(2);

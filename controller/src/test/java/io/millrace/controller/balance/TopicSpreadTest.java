@@ -2,6 +2,8 @@ package io.millrace.controller.balance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.protocol.TopicName;
+import java.util.Collections;
 import io.millrace.controller.Samples;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -77,6 +79,20 @@ class TopicSpreadTest {
     @Test
     void leaderBalancingSpreadsTopicsThatAreEachLedByOneBroker() {
         createConcentratedTopics(3);
+        assertThat(balanceLeaders().values()).allSatisfy(ids -> assertThat(ids).containsExactlyInAnyOrder(1, 2, 3));
+    }
+
+    @Test
+    void coordinatorsStayWhileTheTotalsAreEven() {
+        List<String> topics = List.of(TopicName.SHARES, TopicName.GROUPS, TopicName.TRANSACTIONS);
+        for (int id = 1; id <= 3; id++) {
+            create(topics.get(id - 1), Collections.nCopies(3, List.of(id, id % 3 + 1, (id + 1) % 3 + 1)));
+        }
+        assertThat(balanceLeaders().values()).containsExactlyInAnyOrder(List.of(1, 1, 1), List.of(2, 2, 2), List.of(3, 3, 3));
+    }
+
+    /** Returns the leaders of each topic after one plan. At first, one broker leads its three partitions. */
+    private Map<String, List<Integer>> balanceLeaders() {
         TreeMap<Integer, LoadReport> reports = new TreeMap<>();
         Map<String, List<Integer>> leaders = new HashMap<>();
         for (TopicMetadata topic : metadata.topics().values()) {
@@ -95,8 +111,7 @@ class TopicSpreadTest {
                 .moves()
                 .forEach(move ->
                         Objects.requireNonNull(leaders.get(move.topic())).set(move.partition(), move.to()));
-
-        assertThat(leaders.values()).allSatisfy(ids -> assertThat(ids).containsExactlyInAnyOrder(1, 2, 3));
+        return leaders;
     }
 
     private void createConcentratedTopics(int factor) {
