@@ -33,7 +33,6 @@ import java.io.Closeable;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
@@ -81,7 +80,8 @@ record BrokerListeners(
             CapacityRegistry capacities) {
         var queues = new FrameQueue.Shared(ClientDispatchers.requests(system), requests);
         GrpcServer grpc = new GrpcServer(system, live, apis, requests, readiness::isReady);
-        List<ClientProtocol> protocols = List.of(grpc, new KafkaProtocol(apis, live, queues, meters));
+        KafkaProtocol kafka = new KafkaProtocol(apis, live, queues, meters);
+        List<ClientProtocol> protocols = List.of(grpc, kafka);
 
         registerMeters(meters, protocols);
         clients.connections().setQuota(apis.quotas().connections(), apis.quotas()::owner);
@@ -94,14 +94,24 @@ record BrokerListeners(
         capacities.register(requests::waitingUsage);
         CoordinatedShutdown shutdown = CoordinatedShutdown.get(system);
         shutdown.addTask(CoordinatedShutdown.PhaseServiceUnbind(), "close-client-port", () -> {
+            apis.queues().shares().stop();
             apis.quotas().stop();
             var _ = clients.drain();
-            return CompletableFuture.completedFuture(Done.getInstance());
+            return kafka.awaitAcknowledgements().thenApply(_ -> Done.getInstance());
         });
         shutdown.addTask(
                 CoordinatedShutdown.PhaseServiceRequestsDone(),
                 "drain-client-requests",
                 () -> clients.shutDown(DRAIN).thenApply(closed -> Done.getInstance()));
+        // The closed connections and streams also return leases, so this comes after them.
+        shutdown.addTask(
+                CoordinatedShutdown.PhaseServiceStop(),
+                "return-leases",
+                () -> apis.queues()
+                        .streams()
+                        .stop()
+                        .thenCompose(_ -> apis.queues().shares().whenDrained())
+                        .thenApply(_ -> Done.getInstance()));
         return clients.bind(live.get().clientListener(), protocols);
     }
 

@@ -1,8 +1,8 @@
 package io.millrace.controller.balance;
 
-import io.millrace.protocol.TopicName;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.TopicName;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Iterator;

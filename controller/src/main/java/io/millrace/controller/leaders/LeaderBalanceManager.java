@@ -1,6 +1,5 @@
 package io.millrace.controller.leaders;
 
-import io.millrace.controller.balance.ImbalanceTimer;
 import io.millrace.controller.Controller;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
@@ -8,6 +7,7 @@ import io.millrace.controller.balance.BalanceHistory;
 import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.balance.BalancerSettings;
 import io.millrace.controller.balance.ClusterLoad;
+import io.millrace.controller.balance.ImbalanceTimer;
 import io.millrace.controller.balance.LeaderBalancer;
 import io.millrace.controller.balance.LeaderMove;
 import io.millrace.controller.balance.LoadUpdate;

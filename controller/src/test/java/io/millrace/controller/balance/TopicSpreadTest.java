@@ -2,15 +2,15 @@ package io.millrace.controller.balance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.protocol.TopicName;
-import java.util.Collections;
 import io.millrace.controller.Samples;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.Placement;
 import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.controller.placement.ReplicaWeights;
+import io.millrace.protocol.TopicName;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -88,7 +88,8 @@ class TopicSpreadTest {
         for (int id = 1; id <= 3; id++) {
             create(topics.get(id - 1), Collections.nCopies(3, List.of(id, id % 3 + 1, (id + 1) % 3 + 1)));
         }
-        assertThat(balanceLeaders().values()).containsExactlyInAnyOrder(List.of(1, 1, 1), List.of(2, 2, 2), List.of(3, 3, 3));
+        assertThat(balanceLeaders().values())
+                .containsExactlyInAnyOrder(List.of(1, 1, 1), List.of(2, 2, 2), List.of(3, 3, 3));
     }
 
     /** Returns the leaders of each topic after one plan. At first, one broker leads its three partitions. */

@@ -16,6 +16,7 @@ import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.errors.ApiException;
 import io.millrace.errors.GroupError;
+import io.millrace.errors.RequestError;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.protocol.PartitionKey;
@@ -31,6 +32,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.IntConsumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -91,7 +93,10 @@ public final class ShareCoordinatorClient {
                 .thenCompose(topic -> send(topic, creating, waitMillis, deadlineMillis));
     }
 
-    /** Leases at most 2,000 messages. If there are none, it waits for at most 2 s. A poll creates its group. */
+    /**
+     * Leases at most 2,000 messages. If there are none, it waits for at most 2 s. A poll creates its group. If the reply
+     * is lost, the caller must {@link #cancel} the request.
+     */
     public CompletionStage<ShareReply.Acquired> acquire(
             String group, ShareCommand.Acquire request, long waitMillis, long deadlineMillis) {
         ShareCommand.Builder command = command(group).setAcquire(request);
@@ -102,9 +107,10 @@ public final class ShareCoordinatorClient {
     }
 
     /**
-     * Applies actions in order. After a failure, some may be applied.
+     * Applies actions in order, also if the coordinator changes meanwhile. After a failure, some may be applied.
      *
-     * @param acquire a request that shares the commit of the last actions, and does not wait
+     * @param acquire a request that shares the commit of the last actions, and does not wait. It gets no messages if
+     *     the actions have to be repeated.
      */
     public CompletionStage<ShareReply.Settled> settle(
             String group,
@@ -119,14 +125,47 @@ public final class ShareCoordinatorClient {
             int until = Math.min(actions.size(), from + ACTIONS_PER_COMMAND);
             ShareCommand.Builder command = command(group).setKafka(kafka);
             command.getSettleBuilder().setMemberId(memberId).addAllActions(actions.subList(from, until));
+            if (actions.subList(from, until).stream().anyMatch(ShareCoordinatorClient::mayMatchLaterDelivery)) {
+                command.getSettleBuilder().setId(ThreadLocalRandom.current().nextLong() | 1);
+            }
             if (until == actions.size()) {
                 acquire.ifPresent(command.getSettleBuilder()::setAcquire);
             }
             // One command at a time, so that a later action on a message cannot overtake an earlier one.
             result = result.thenCompose(
-                    earlier -> send(command, deadlineMillis).thenApply(reply -> earlier.mergeFrom(reply.getSettled())));
+                    earlier -> settle(command, deadlineMillis).thenApply(earlier::mergeFrom));
         }
         return result.thenApply(ShareReply.Settled.Builder::build);
+    }
+
+    /** The next delivery of a returned message has the same count. Kafka's acknowledgements have no count at all. */
+    private static boolean mayMatchLaterDelivery(LeaseAction action) {
+        return action.getDeliveryCount() == 0 || action.getAction() == ShareCommand.Action.RETURN;
+    }
+
+    /** Ends the wait of a request for messages, and returns its leases without counting their delivery. */
+    public CompletionStage<ShareReply.Settled> cancel(
+            String group, String memberId, long requestId, long deadlineMillis) {
+        ShareCommand.Builder command = command(group);
+        command.getSettleBuilder().setMemberId(memberId).setCancelledRequestId(requestId);
+        return settle(command, deadlineMillis);
+    }
+
+    /** Repeats a settlement until its outcome is known. A Kafka consumer would not, and its jobs would run again. */
+    private CompletionStage<ShareReply.Settled> settle(ShareCommand.Builder command, long deadlineMillis) {
+        return send(command, deadlineMillis).thenApply(ShareReply::getSettled).exceptionallyCompose(thrown -> {
+            boolean isUnknown = ApiException.unwrap(thrown) instanceof ApiException known
+                    && known.error() instanceof RequestError.OutcomeUnknown;
+            if (!isUnknown || gateway.nowMillis() >= deadlineMillis) {
+                return CompletableFuture.failedFuture(thrown);
+            }
+            ShareCommand.Settle.Builder repeated = command.getSettleBuilder().setIsRepeated(true);
+            if (repeated.hasAcquire()) {
+                repeated.setCancelledRequestId(repeated.getAcquire().getRequestId())
+                        .clearAcquire();
+            }
+            return settle(command, deadlineMillis);
+        });
     }
 
     /**
@@ -264,8 +303,9 @@ public final class ShareCoordinatorClient {
         return switch (command.getTypeCase()) {
             case DESCRIBE, LIST_GROUPS, LIST_MESSAGES, TRACE_MESSAGE, FIND_FINISHED, EXPORT_STATE, READ_COPY ->
                 CommandKind.READ;
-            // Except for a poll, a repeated ACQUIRE leases other messages, and the leases of the lost reply expire.
-            case HEARTBEAT, LEAVE, END_SESSION, ACQUIRE, ALTER, RESOLVE_DEAD_LETTERS, IMPORT_STATE ->
+            // A repeated poll gets the leases of the lost reply. Any other request would get further messages.
+            case ACQUIRE -> command.getAcquire().hasPoll() ? CommandKind.IDEMPOTENT_WRITE : CommandKind.WRITE;
+            case HEARTBEAT, LEAVE, END_SESSION, ALTER, RESOLVE_DEAD_LETTERS, IMPORT_STATE ->
                 CommandKind.IDEMPOTENT_WRITE;
             // A repetition could settle a later delivery, undo the progress since a reset, or fail after a success.
             case SETTLE, RESET, PURGE, DELETE, REDRIVE_ONE, WRITE_COPY, DELETE_COPY -> CommandKind.WRITE;

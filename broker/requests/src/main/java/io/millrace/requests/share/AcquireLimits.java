@@ -1,6 +1,7 @@
 package io.millrace.requests.share;
 
 import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * The limits of one request for messages. The broker may lower them.
@@ -20,10 +21,17 @@ public record AcquireLimits(
         boolean wholeBatches,
         long requestId,
         List<Long> requestsInFlight) {
-    /** Creates the limits for a consumer that sends one request at a time. */
+    /** Creates the limits for a consumer that sends one request at a time, with a new request id. */
     public AcquireLimits(
             List<SharedPartition> partitions, int messagesMax, int bytesMax, long waitMillis, boolean wholeBatches) {
-        this(partitions, messagesMax, bytesMax, waitMillis, wholeBatches, 0, List.of());
+        this(
+                partitions,
+                messagesMax,
+                bytesMax,
+                waitMillis,
+                wholeBatches,
+                ThreadLocalRandom.current().nextLong() | 1,
+                List.of());
     }
 
     public AcquireLimits {

@@ -2,18 +2,16 @@ package io.millrace.requests.share;
 
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.controller.metadata.FeatureRange;
-import io.millrace.controller.metadata.TieringRules;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareCommand.Action;
-import io.millrace.coordinator.format.ShareCommand.LeaseAction;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.MessageReader;
 import io.millrace.coordinator.share.protocol.Lease;
-import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.errors.ApiException;
+import io.millrace.errors.ClusterError;
 import io.millrace.errors.RequestError;
 import io.millrace.node.security.quota.Throttle;
 import io.millrace.protocol.PartitionKey;
@@ -42,7 +40,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * One request for messages. It waits for the fetch quota, leases offsets, and reads their records. It holds neither
  * leases nor response memory while it waits for the quota or for messages. A lease that it cannot deliver is returned
- * without using up a retry.
+ * without using up a retry. That includes all leases that it gets once the broker is stopping.
  */
 final class Acquisition {
     static final int BYTES_MAX = 1 << 20;
@@ -56,9 +54,10 @@ final class Acquisition {
     private static final int TURNS_PER_SECOND = 10;
 
     private final ShareBackend backend;
+    private final LeaseDrain drain;
+    private final UnsentLeases unsent;
     private final ShareSubscriber member;
     private final Map<Long, String> topicNames;
-    private final boolean isTiered;
     private final AcquireLimits limits;
     private final RequestContext caller;
     private final ResponseMemoryPool.Reservation memory;
@@ -77,15 +76,17 @@ final class Acquisition {
 
     Acquisition(
             ShareBackend backend,
+            LeaseDrain drain,
             ShareSubscriber member,
             List<TopicMetadata> topics,
             AcquireLimits limits,
             RequestContext caller,
             ResponseMemoryPool.Reservation memory) {
         this.backend = backend;
+        this.drain = drain;
+        this.unsent = new UnsentLeases(backend, drain, member, limits.requestId(), caller);
         this.member = member;
         this.topicNames = topics.stream().collect(Collectors.toMap(TopicMetadata::id, TopicMetadata::name));
-        this.isTiered = topics.stream().anyMatch(TieringRules::isTiered);
         this.limits = limits;
         this.caller = caller;
         this.memory = memory;
@@ -120,12 +121,12 @@ final class Acquisition {
     }
 
     /**
-     * Returns the command for the coordinator, or empty if the request would have to wait for the quota or for memory.
-     * The caller must pass the reply to {@link #read}.
+     * Returns the command for the coordinator, or empty if the request would have to wait for the quota or for memory,
+     * or if the broker is stopping. The caller must pass the reply to {@link #read}.
      */
     Optional<ShareCommand.Acquire> commandIfAdmitted() {
         int bytesMax = advisedBytes(throttle == null ? BYTES_MAX : throttle.bytesPerSecond());
-        if ((throttle != null && !throttle.tryAcquire(0)) || !memory.tryReserve(bytesMax)) {
+        if (drain.isStopping() || (throttle != null && !throttle.tryAcquire(0)) || !memory.tryReserve(bytesMax)) {
             return Optional.empty();
         }
         memory.release();
@@ -157,9 +158,19 @@ final class Acquisition {
 
     private CompletionStage<List<Delivery>> acquire(int bytesMax, long waitMillis) {
         memory.release(); // only the available size is needed before the wait
-        return backend.coordinators(caller)
-                .acquire(member.group(), command(bytesMax), waitMillis, deadlineMillis)
-                .thenCompose(this::read);
+        requireRunning();
+        CompletionStage<ShareReply.Acquired> reply =
+                backend.coordinators(caller).acquire(member.group(), command(bytesMax), waitMillis, deadlineMillis);
+        // Only the wait is cancelled at a stop. The read that follows a cancellation then fails, so nothing is sent.
+        return read(drain.track(reply, () -> {
+            var _ = unsent.cancel();
+        }));
+    }
+
+    private void requireRunning() {
+        if (drain.isStopping()) {
+            throw ClusterError.BrokerNotReady.STOPPING.asException();
+        }
     }
 
     private ShareCommand.Acquire command(int bytesMax) {
@@ -171,6 +182,7 @@ final class Acquisition {
                 .setWholeBatches(limits.wholeBatches())
                 .setSessionId(member.sessionId())
                 .setRequestId(limits.requestId())
+                .setLeaseMillisMin(UnsentLeases.LEASE_MILLIS_MIN)
                 .addAllRequestsInFlight(limits.requestsInFlight())
                 .setAcceptsKeyRuns(member.acceptsKeyRuns()
                         && backend.topics().metadata().featureLevel() >= FeatureRange.KEY_RUNS_LEVEL);
@@ -181,17 +193,32 @@ final class Acquisition {
         return (poll == null ? request : request.setPoll(poll)).build();
     }
 
-    /** Reads the records of new leases. */
-    CompletionStage<List<Delivery>> read(ShareReply.Acquired acquired) {
+    /**
+     * Reads the records of new leases. If the coordinator has changed and the reply is lost, the request is cancelled,
+     * and the result is empty. An error would make a Kafka consumer discard the acknowledgements that it has not sent.
+     */
+    CompletionStage<List<Delivery>> read(CompletionStage<ShareReply.Acquired> reply) {
+        return drain.track(reply.exceptionallyCompose(thrown -> {
+                    unsent.onRequestFailed(thrown);
+                    boolean isLost = ApiException.unwrap(thrown) instanceof ApiException known
+                            && known.error() instanceof RequestError.OutcomeUnknown
+                            && backend.nowMillis().getAsLong() < deadlineMillis;
+                    return isLost
+                            ? CompletableFuture.completedFuture(ShareReply.Acquired.getDefaultInstance())
+                            : CompletableFuture.failedFuture(thrown);
+                })
+                .thenCompose(this::readRecords));
+    }
+
+    private CompletionStage<List<Delivery>> readRecords(ShareReply.Acquired acquired) {
         if (acquired.getRunsCount() == 0) {
             return CompletableFuture.completedFuture(List.of());
         }
         int bytesMax = Math.max(READ_BYTES_MIN, acquired.getSizeBytes());
         List<Lease> leases = Lease.listOf(acquired);
-        // A lease that expired during a slow download would use up a retry. One with the duration 0 expires anyway.
-        int usableMillis =
-                acquired.getLeaseMillis() == 0 ? ShareSettings.DEFAULT_LEASE_MILLIS : acquired.getLeaseMillis();
-        OptionalLong timeoutMillis = isTiered ? OptionalLong.of(usableMillis / 2) : OptionalLong.empty();
+        // The waits end before the leases do, because a lease that expires uses up a retry.
+        int usableMillis = Math.max(acquired.getLeaseMillis(), UnsentLeases.LEASE_MILLIS_MIN);
+        OptionalLong timeoutMillis = OptionalLong.of(usableMillis / 2);
         return awaitMemory(bytesMax, usableMillis / 4)
                 .thenComposeAsync(
                         reserved -> {
@@ -213,23 +240,18 @@ final class Acquisition {
                     if (thrown != null) {
                         boolean unreadable = ApiException.unwrap(thrown) instanceof ApiException known
                                 && known.error() instanceof RequestError.RequestTimedOut;
-                        endLeases(
-                                backend,
-                                member,
-                                caller,
-                                leases,
-                                unreadable ? Action.UNREADABLE : Action.RETURN,
-                                localStartOffsets);
+                        unsent.end(leases, unreadable ? Action.UNREADABLE : Action.RETURN, localStartOffsets);
                     }
                 });
     }
 
-    /** Checks the caller's rights again, and charges the records to its memory and quota. */
+    /** Checks that the records may still be sent, and charges them to the caller's memory and quota. */
     private void admit(List<MessageReader.Outcome> records) {
         if (records.stream().allMatch(MessageReader.Missing.UNREAD::equals)) {
             throw new RequestError.RequestTimedOut()
                     .asException(); // no partition could be read, so the caller must pause
         }
+        requireRunning();
         // A right may have been revoked while the request waited.
         backend.access().require(caller, Operation.READ, Resource.group(member.group()));
         backend.access().requireTopics(caller, Operation.READ, member.topics().stream());
@@ -288,8 +310,8 @@ final class Acquisition {
         List<Delivery> deliveries = List.copyOf(bySource.values());
         deliveries.forEach(it -> backend.metrics()
                 .onDelivered(it.partition().topic(), it.leases().size(), sizeOf(it.contents())));
-        endLeases(backend, member, caller, lost, Action.LOST, Map.of());
-        endLeases(backend, member, caller, unread, Action.UNREADABLE, localStartOffsets);
+        unsent.end(lost, Action.LOST, Map.of());
+        unsent.end(unread, Action.UNREADABLE, localStartOffsets);
         return deliveries;
     }
 
@@ -318,36 +340,5 @@ final class Acquisition {
     private SharedPartition targetOf(PartitionKey key) {
         return new SharedPartition(
                 Objects.requireNonNull(topicNames.get(key.topicId())), key.topicId(), key.partition());
-    }
-
-    /** Makes one attempt to end leases that the member never saw. If it fails, the leases expire. */
-    static void endLeases(
-            ShareBackend backend,
-            ShareSubscriber member,
-            RequestContext caller,
-            List<Lease> leases,
-            Action action,
-            Map<PartitionKey, Long> localStartOffsets) {
-        if (leases.isEmpty()) {
-            return;
-        }
-        // The action names the delivery, so a late one cannot end the lease that follows an expiry.
-        record Batch(PartitionKey partition, int deliveryCount) {}
-        Map<Batch, List<Long>> batches = leases.stream()
-                .collect(Collectors.groupingBy(
-                        lease -> new Batch(lease.location().partition(), lease.deliveryCount()),
-                        Collectors.mapping(lease -> lease.location().offset(), Collectors.toList())));
-        List<LeaseAction> actions = new ArrayList<>();
-        batches.forEach((batch, offsets) -> actions.add(LeaseAction.newBuilder()
-                .setPartition(CommonMessages.encode(batch.partition()))
-                .addAllOffsets(offsets)
-                .setAction(action)
-                .setDeliveryCount(batch.deliveryCount())
-                .setLocalStartOffset(localStartOffsets.getOrDefault(batch.partition(), 0L))
-                .build()));
-        long deadline = backend.nowMillis().getAsLong()
-                + backend.timeouts().defaultTimeout().toMillis();
-        var _ = backend.coordinators(caller)
-                .settle(member.group(), member.memberId(), actions, /* kafka= */ false, Optional.empty(), deadline);
     }
 }

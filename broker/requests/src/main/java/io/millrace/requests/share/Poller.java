@@ -51,6 +51,7 @@ final class Poller {
 
     private final ShareApi shares;
     private final ShareBackend backend;
+    private final LeaseDrain drain;
     private final PollRequest request;
     private final BooleanSupplier isCancelled;
     private final RequestContext caller;
@@ -64,12 +65,14 @@ final class Poller {
     Poller(
             ShareApi shares,
             ShareBackend backend,
+            LeaseDrain drain,
             PollRequest request,
             BooleanSupplier isCancelled,
             RequestContext caller,
             ResponseMemoryPool.Reservation memory) {
         this.shares = shares;
         this.backend = backend;
+        this.drain = drain;
         this.request = request;
         this.isCancelled = isCancelled;
         this.caller = caller;
@@ -105,21 +108,22 @@ final class Poller {
                 ? Math.max(0, Math.min(remainingMillis(), LeaseManager.WAIT_MILLIS_MAX))
                 : LeaseManager.WAIT_MILLIS_MAX;
         long earlyUntilMillis = backend.nowMillis().getAsLong() + waitMillis / 2;
+        var limits = new AcquireLimits(List.of(), request.messagesMax(), request.bytesMax(), waitMillis, false);
+        UnsentLeases unsent = shares.unsentLeases(member, limits.requestId(), caller);
         var _ = CompletableFuture.completedFuture(member)
-                .thenCompose(it -> send(it, waitMillis, endOffsets))
+                .thenCompose(it -> send(it, limits, endOffsets))
                 .handle((deliveries, thrown) -> {
-                    onAcquired(member, thrown == null ? deliveries : List.of(), thrown, earlyUntilMillis);
+                    onAcquired(member, unsent, thrown == null ? deliveries : List.of(), thrown, earlyUntilMillis);
                     return true;
                 })
                 .exceptionally(result::completeExceptionally);
     }
 
     private CompletionStage<List<Delivery>> send(
-            ShareSubscriber member, long waitMillis, Map<Integer, Long> endOffsets) {
+            ShareSubscriber member, AcquireLimits limits, Map<Integer, Long> endOffsets) {
         if (isCancelled.getAsBoolean()) {
             return CompletableFuture.completedFuture(List.of());
         }
-        var limits = new AcquireLimits(List.of(), request.messagesMax(), request.bytesMax(), waitMillis, false);
         TopicMetadata topic = shares.requireTopic(member, caller);
         backend.access().requireWritable(caller);
         var poll = ShareCommand.Poll.newBuilder()
@@ -128,20 +132,25 @@ final class Poller {
                 .putAllNewGroupSettings(request.newGroupSettings())
                 .putAllEndOffsets(endOffsets);
         request.leaseMillis().ifPresent(poll::setLeaseMillis);
-        return new Acquisition(backend, member, List.of(topic), limits, caller, memory).startPoll(poll.build());
+        return new Acquisition(backend, drain, member, List.of(topic), limits, caller, memory).startPoll(poll.build());
     }
 
     private void onAcquired(
-            ShareSubscriber member, List<Delivery> deliveries, @Nullable Throwable thrown, long earlyUntilMillis) {
+            ShareSubscriber member,
+            UnsentLeases unsent,
+            List<Delivery> deliveries,
+            @Nullable Throwable thrown,
+            long earlyUntilMillis) {
         boolean hasGone = isCancelled.getAsBoolean();
         if (!deliveries.isEmpty() && !hasGone) {
-            result.complete(new PollResult(member, deliveries));
+            // The start comes first. Otherwise, it could overwrite a duration that the consumer sets on another broker.
+            var _ = unsent.start(deliveries).thenRun(() -> result.complete(new PollResult(member, deliveries)));
             return;
         }
         memory.release();
         long remainingMillis = remainingMillis();
         if (hasGone) {
-            shares.returnUnsent(member, deliveries, caller);
+            unsent.returnAll(deliveries);
             result.complete(new PollResult(member, List.of()));
         } else if (thrown != null && (remainingMillis <= 0 || !isTransient(thrown))) {
             result.completeExceptionally(thrown);

@@ -18,7 +18,7 @@ public record QueueApis(
         ShareBackupApi backups,
         Executor executor) {
     public static QueueApis create(ShareBackend backend, GroupApi groups, SchedulerApi scheduler) {
-        ShareApi shares = new ShareApi(backend);
+        ShareApi shares = new ShareApi(backend, new LeaseDrain());
         return new QueueApis(
                 shares,
                 new ReceiveApi(shares),

@@ -8,6 +8,7 @@ import io.millrace.requests.consume.OpenStreams;
 import io.millrace.requests.memory.ResponseBacklog;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.request.RequestContext;
+import java.util.concurrent.CompletionStage;
 
 /** The implementation of {@code QueueService.Receive}. Thread-safe. */
 public final class ReceiveApi {
@@ -38,8 +39,11 @@ public final class ReceiveApi {
         return requests.via(new ReceiveStage(shares, caller, memory, backlog, streams));
     }
 
-    /** Fails all current and future streams with {@code BROKER_NOT_READY}. Their consumers keep their leases. */
-    public void stop() {
-        var _ = streams.stop();
+    /**
+     * Fails all current and future streams with {@code BROKER_NOT_READY}. Their consumers keep their leases. The stage
+     * completes when the current ones have ended.
+     */
+    public CompletionStage<Void> stop() {
+        return streams.stop();
     }
 }

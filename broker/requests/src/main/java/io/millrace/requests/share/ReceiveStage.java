@@ -54,6 +54,9 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
     /** How long a stream may last without a subscription, or with failing heartbeats. */
     private static final int TIMEOUT_TICKS = 60;
 
+    /** How long a stopping broker waits for a stream to send its last response, or to leave its group. */
+    private static final int STOP_TICKS = 4;
+
     private static final long REQUEST_TIMEOUT_MILLIS = 10_000;
 
     private final Inlet<ReceiveRequest> in = Inlet.create("requests");
@@ -142,6 +145,9 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
         private long nextHeartbeatTick;
         private long nextAcquireTick;
 
+        /** When the stream ends at the latest, if the broker is stopping. */
+        private long stopAtTick = Long.MAX_VALUE;
+
         /**
          * Whether the latest tick found unsent messages. They are then sent even if an older acquisition is still in
          * flight. That one may be waiting at the coordinator, for example because a failover has changed their order.
@@ -162,7 +168,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
                 streams.add(
                         allowance,
                         ended,
-                        () -> events.invoke(() -> abort(ClusterError.BrokerNotReady.STOPPING.asException())));
+                        () -> events.invoke(() -> stopAtTick = Math.min(stopAtTick, ticks + STOP_TICKS)));
             } catch (ApiException full) {
                 failStage(full);
                 return;
@@ -264,10 +270,17 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
 
         /** Does whatever the current state allows. Every event ends with it. */
         private void advance() {
+            // A failure can discard a response that is not sent yet, and demand shows that there is none.
+            boolean mayStop = stopAtTick != Long.MAX_VALUE && isAvailable(out) && !isClosed(in);
+            if (mayStop || ticks >= stopAtTick) {
+                abort(ClusterError.BrokerNotReady.STOPPING.asException());
+            }
+
             ShareSubscriber member = subscriber;
             if (member != null && window.hasUnsent()) {
                 for (AcquisitionWindow.Slot unsent : window.removeStale(isClosed(in) ? Long.MAX_VALUE : nowMillis())) {
-                    shares.returnUnsent(member, unsent.deliveries(), caller);
+                    shares.unsentLeases(member, unsent.limits.requestId(), caller)
+                            .returnAll(unsent.deliveries());
                     unsent.memory.release();
                 }
             }
@@ -311,6 +324,8 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
                     renewals.onSent(delivery, nowMillis());
                     messages.getRecordsList().forEach(record -> window.onSent(record.getSerializedSize()));
                 }
+                var _ = shares.unsentLeases(member, slot.limits.requestId(), caller)
+                        .start(slot.deliveries());
                 sentMemory = slot.memory;
             });
             push(out, response.build());

@@ -15,7 +15,6 @@ import io.millrace.coordinator.format.ShareCommand.LeaseAction;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.DeadLetterHeaders;
-import io.millrace.coordinator.share.protocol.Lease;
 import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.errors.ApiError;
 import io.millrace.errors.ApiException;
@@ -70,15 +69,30 @@ public final class ShareApi {
     public record Exchange(CompletionStage<List<SettlementError>> settled, CompletionStage<List<Delivery>> acquired) {}
 
     private final ShareBackend backend;
+    private final LeaseDrain drain;
 
-    ShareApi(ShareBackend backend) {
+    ShareApi(ShareBackend backend, LeaseDrain drain) {
         this.backend = backend;
+        this.drain = drain;
+    }
+
+    /**
+     * Ends all current and future requests for messages with {@code BROKER_NOT_READY} or an empty result, and returns
+     * their leases. Consumers can still settle.
+     */
+    public void stop() {
+        drain.stop();
+    }
+
+    /** Returns a stage that completes when a stopped broker has returned all leases whose messages it has not sent. */
+    public CompletionStage<Void> whenDrained() {
+        return drain.whenIdle();
     }
 
     /** Returns a view that reports the group's current lease duration after each acquisition and settlement. */
     public ShareApi reportingLeaseMillis(IntConsumer listener) {
         return new ShareApi(
-                backend.with(owner -> backend.coordinators().as(owner).reportingLeaseMillis(listener)));
+                backend.with(owner -> backend.coordinators().as(owner).reportingLeaseMillis(listener)), drain);
     }
 
     /**
@@ -117,7 +131,8 @@ public final class ShareApi {
     /**
      * Leases and reads messages, within the caller's fetch quota. The result can be empty before the wait has ended.
      * Fails with {@code UNKNOWN_GROUP}, {@code QUOTA_EXCEEDED}, {@code OVERLOADED} if there is no response memory, or
-     * {@code REQUEST_TIMED_OUT} if none of the leased messages could be read.
+     * {@code REQUEST_TIMED_OUT} if none of the leased messages could be read. The caller must pass the result to
+     * {@link #unsentLeases}.
      *
      * @param memory an empty reservation, which holds the result's memory until the caller releases it
      */
@@ -143,7 +158,7 @@ public final class ShareApi {
      * {@link #acquire}. While the wait lasts, it retries if the coordinator or a partition is unavailable.
      *
      * @param isCancelled whether the caller has gone away. The poll then ends within 2 s, and returns its leases
-     *     without counting the delivery. Use {@link #returnUnsent} for a result that is already complete.
+     *     without counting the delivery.
      * @param memory an empty reservation, which holds the result's memory until the caller releases it
      */
     public CompletionStage<PollResult> poll(
@@ -151,7 +166,7 @@ public final class ShareApi {
             BooleanSupplier isCancelled,
             RequestContext caller,
             ResponseMemoryPool.Reservation memory) {
-        return memory.releaseOnFailure(new Poller(this, backend, request, isCancelled, caller, memory)::start);
+        return memory.releaseOnFailure(new Poller(this, backend, drain, request, isCancelled, caller, memory)::start);
     }
 
     private Acquisition newAcquisition(
@@ -161,7 +176,7 @@ public final class ShareApi {
             ResponseMemoryPool.Reservation memory) {
         List<TopicMetadata> topics = existingTopics(member, caller);
         backend.access().requireWritable(caller);
-        return new Acquisition(backend, member, topics, limits, caller, memory);
+        return new Acquisition(backend, drain, member, topics, limits, caller, memory);
     }
 
     /** Returns whether a consumer has a fetch quota. Several acquisitions at once would compete for it. */
@@ -189,27 +204,21 @@ public final class ShareApi {
                     CompletableFuture.completedFuture(List.of()));
         }
 
-        CompletionStage<Settled> settled = settle(
-                member.group(),
-                member.memberId(),
-                settlements,
-                Holder.member(kafka),
-                acquisition.commandIfAdmitted(),
-                caller);
+        Optional<ShareCommand.Acquire> command = acquisition.commandIfAdmitted();
+        CompletionStage<Settled> settled =
+                settle(member.group(), member.memberId(), settlements, Holder.member(kafka), command, caller);
         return new Exchange(
                 settled.thenApply(Settled::errors),
-                memory.releaseOnFailure(() -> settled.thenCompose(it -> acquisition.read(it.acquired()))));
+                memory.releaseOnFailure(() -> acquisition.read(settled.thenApply(Settled::acquired))));
     }
 
     /**
-     * Returns messages that were acquired but never sent, without counting their delivery. Requires no permission, and
-     * does not wait for the coordinator. If the request fails, the leases expire.
+     * Returns the leases of a request for messages, which the caller must start or return. Requires no permission.
+     *
+     * @param requestId that of its {@link AcquireLimits}
      */
-    public void returnUnsent(ShareSubscriber member, List<Delivery> deliveries, RequestContext caller) {
-        List<Lease> leases = deliveries.stream()
-                .flatMap(delivery -> delivery.leases().stream())
-                .toList();
-        Acquisition.endLeases(backend, member, caller, leases, Action.RETURN, Map.of());
+    public UnsentLeases unsentLeases(ShareSubscriber member, long requestId, RequestContext caller) {
+        return new UnsentLeases(backend, drain, member, requestId, caller);
     }
 
     /**
@@ -285,6 +294,11 @@ public final class ShareApi {
         return backend.writer(caller)
                 .settle(group, memberId, actions, holder == Holder.KAFKA_MEMBER, acquire, backend.deadline(caller))
                 .handle((reply, thrown) -> {
+                    if (thrown != null && acquire.isPresent()) {
+                        var member = new ShareSubscriber(group, memberId, "", List.of());
+                        unsentLeases(member, acquire.get().getRequestId(), caller)
+                                .onRequestFailed(thrown);
+                    }
                     ApiError error = thrown == null ? new GroupError.LeaseExpired(group) : expected(thrown);
                     for (int i = 0; i < actions.size(); i++) {
                         List<Long> failed = thrown == null
@@ -315,15 +329,22 @@ public final class ShareApi {
     /**
      * Releases the leases of the caller's own session. Requires no permission. The stage never fails, because the
      * leases expire if the coordinator cannot be reached.
+     *
+     * @param unsentRequestId the session's request whose messages will not be sent, or 0. Their delivery does not count.
      */
-    public CompletionStage<Void> endSession(ShareSubscriber member, boolean disconnected, RequestContext caller) {
+    public CompletionStage<Void> endSession(
+            ShareSubscriber member, long unsentRequestId, boolean disconnected, RequestContext caller) {
         var end = ShareCommand.EndSession.newBuilder()
                 .setMemberId(member.memberId())
                 .setSessionId(member.sessionId())
                 .setDisconnected(disconnected);
-        return CompletableFuture.completedFuture(command(member.group()).setEndSession(end))
-                .thenCompose(command -> backend.coordinators(caller).send(command, backend.deadline(caller)))
-                .handle((done, thrown) -> null);
+        CompletionStage<Void> cancelled = unsentRequestId == 0
+                ? CompletableFuture.completedFuture(null)
+                : unsentLeases(member, unsentRequestId, caller).cancel();
+        return drain.track(cancelled
+                .thenCompose(_ -> backend.coordinators(caller)
+                        .send(command(member.group()).setEndSession(end), backend.deadline(caller)))
+                .handle((done, thrown) -> null));
     }
 
     /** Returns whether a topic with this name has the partition. It checks neither permissions nor the topic id. */

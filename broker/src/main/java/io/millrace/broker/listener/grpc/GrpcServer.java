@@ -182,7 +182,7 @@ public final class GrpcServer implements ClientProtocol {
     @Override
     public CompletionStage<Void> drain() {
         CompletionStage<Void> drained = transport.drain();
-        apis.queues().streams().stop();
+        var _ = apis.queues().streams().stop();
         recordRpcs.stop();
         health.stop();
         return drained.runAfterBoth(apis.consume().stop(), () -> {});

@@ -19,6 +19,7 @@ import io.millrace.requests.Apis;
 import io.millrace.requests.metrics.ClientPortMeters;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPipeline;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
@@ -36,12 +37,15 @@ public final class KafkaProtocol implements ClientProtocol {
     /** Created for the first connection, because it loads several hundred classes. */
     private final Supplier<KafkaService> service;
 
+    private final Supplier<CompletionStage<Void>> drainShares;
     private final OpenConnections connections = new OpenConnections();
 
     /** Creates the protocol. The queues' executor parses the requests and runs their handlers. */
     public KafkaProtocol(Apis apis, LiveSettings live, FrameQueue.Shared queues, ClientPortMeters meters) {
+        ShareHandlers shares = new ShareHandlers(apis);
+        this.drainShares = shares::drain;
         this.service = Suppliers.memoize(() -> new KafkaService(
-                handlers(apis, live),
+                handlers(apis, live, shares),
                 new VersionNegotiation.Identity(apis.clusterId(), live.startup().brokerId()),
                 apis.authenticator(),
                 apis.quotas(),
@@ -59,16 +63,17 @@ public final class KafkaProtocol implements ClientProtocol {
 
     KafkaProtocol(KafkaService service) {
         this.service = () -> service;
+        this.drainShares = () -> CompletableFuture.completedFuture(null);
     }
 
-    private static KafkaHandlers handlers(Apis apis, LiveSettings live) {
+    private static KafkaHandlers handlers(Apis apis, LiveSettings live, ShareHandlers shares) {
         KafkaHandlers handlers = new KafkaHandlers();
         RecordHandlers.register(handlers, apis);
         AdminHandlers.register(handlers, apis, live);
         ConsumerGroupHandlers.register(handlers, apis);
         GroupHandlers.register(handlers, apis);
         TransactionHandlers.register(handlers, apis);
-        ShareHandlers.register(handlers, apis);
+        shares.register(handlers);
         return handlers;
     }
 
@@ -96,8 +101,13 @@ public final class KafkaProtocol implements ClientProtocol {
         connections.add(pipeline.channel(), handler::stop);
     }
 
+    /** Returns a stage that completes when {@link #drain} no longer waits for share consumers. */
+    public CompletionStage<Void> awaitAcknowledgements() {
+        return drainShares.get();
+    }
+
     @Override
     public CompletionStage<Void> drain() {
-        return connections.drain();
+        return awaitAcknowledgements().thenCompose(_ -> connections.drain());
     }
 }

@@ -195,11 +195,13 @@ class ReceiveActionTest extends SqsTestBase {
         assertThat(deliveries(waiting.join())).containsExactly("job#1");
     }
 
-    @Test
-    void closedLongPollDoesNotSwallowAMessage() throws Exception {
+    @ParameterizedTest
+    @ValueSource(ints = {HOUR_SECONDS, 0})
+    void closedLongPollDoesNotSwallowAMessage(int timeoutSeconds) throws Exception {
         String queue = newTopic(1);
         URI uri = broker.httpUri("/");
-        String json = "{\"QueueUrl\":\"" + queue + "\",\"WaitTimeSeconds\":20,\"VisibilityTimeout\":3600}";
+        String json =
+                "{\"QueueUrl\":\"" + queue + "\",\"WaitTimeSeconds\":20,\"VisibilityTimeout\":" + timeoutSeconds + "}";
         try (Socket socket = new Socket(uri.getHost(), uri.getPort())) {
             String request = "POST / HTTP/1.1\r\nHost: sqs\r\nX-Amz-Target: AmazonSQS.ReceiveMessage\r\n"
                     + "Content-Length: " + json.length() + "\r\n\r\n" + json;

@@ -345,6 +345,11 @@ public final class DefaultQueueConsumer implements QueueConsumer {
             }
             state = State.LEAVING;
             MillraceException cause = closeCause();
+            if (connection.stream() == null && failure == null) {
+                // Without a stream, the consumer cannot leave the group. These settlements make it wait for the next
+                // one.
+                List.copyOf(buffered).forEach(delivery -> delivery.giveBack(cause));
+            }
             List.copyOf(leased).forEach(delivery -> delivery.abandon(cause));
             buffered.clear();
             if (handlers != null && !handlers.stopped().isDone()) {

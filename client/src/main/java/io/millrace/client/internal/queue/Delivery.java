@@ -192,6 +192,14 @@ final class Delivery implements QueueMessage {
         }
     }
 
+    /** Returns a prefetched message to the group, without counting its delivery. */
+    void giveBack(MillraceException cause) {
+        if (isHeld()) {
+            markLost(cause);
+            var _ = submit(action(Action.RETURN, ""));
+        }
+    }
+
     /** Gives the message up without a request. The broker takes it back when the lease or the membership ends. */
     void abandon(MillraceException cause) {
         if (isHeld()) {

@@ -442,6 +442,23 @@ class DefaultQueueConsumerTest {
     }
 
     @Test
+    void closeDuringAReconnectReturnsThePrefetchedMessages() {
+        QueueConsumer queue = open(QueueSettings.DEFAULT.withPrefetch(2));
+        var first = queue.receiveAsync(1);
+        runTasks();
+        stream.deliver(0, 1, 2);
+        assertThat(first.join()).hasSize(1);
+        stream.cancel("the broker stops");
+
+        var closed = queue.closeAsync();
+        advance(LEASE.dividedBy(6));
+
+        assertThat(closed).isCompleted();
+        assertThat(sent).extracting(Settlement::getAction).containsOnly(Settlement.Action.RETURN);
+        assertThat(sent.stream().flatMap(it -> it.getOffsetsList().stream())).containsExactly(1L, 2L);
+    }
+
+    @Test
     void closeFailsUnconfirmedSettlementsAtItsDeadline() {
         QueueConsumer queue = open(QueueSettings.DEFAULT.withShutdownTimeout(SECOND));
         confirming = false;

@@ -130,7 +130,7 @@ public final class LeaseManager {
     public ShareReply.Acquired acquire(Acquire command, boolean mayWait) {
         LeaseRequest request = LeaseRequest.of(context.memberKey(command.getMemberId()), command);
         if (command.hasPoll() && state.index().holdsLeases(request.memberId())) {
-            return repeatLeases(request.memberId());
+            return repeatLeases(request);
         }
         // A replaced request returns only when its wait times out. Otherwise, two streams of one member would replace
         // each other's requests in a busy loop.
@@ -153,14 +153,15 @@ public final class LeaseManager {
      * Returns the leases of a poll whose reply was lost, for example in a failover. They would otherwise hide their
      * messages for up to 12 hours.
      */
-    private ShareReply.Acquired repeatLeases(String memberId) {
+    private ShareReply.Acquired repeatLeases(LeaseRequest request) {
         List<MessageRange> held =
-                state.index().leasedBy(memberId).stream().sorted().toList();
+                state.index().leasedBy(request.memberId()).stream().sorted().toList();
         Map<MessageRange, List<MessageRange>> byOldestOfKey = new TreeMap<>();
         held.forEach(range -> byOldestOfKey
                 .computeIfAbsent(state.index().oldestWithKeyOf(range), absent -> new ArrayList<>())
                 .add(range));
         return acquired(
+                request,
                 byOldestOfKey.values().stream().map(run -> run.get(0)).toList(),
                 byOldestOfKey.values().stream().filter(run -> run.size() > 1).toList());
     }
@@ -235,7 +236,8 @@ public final class LeaseManager {
     }
 
     private void endWaits(String memberId, Predicate<LeaseRequest> condition) {
-        waiters.removeIf(memberId, condition).forEach(waiter -> respond(waiter, acquired(List.of(), List.of())));
+        waiters.removeIf(memberId, condition)
+                .forEach(waiter -> respond(waiter, acquired(waiter.request(), List.of(), List.of())));
     }
 
     private void respond(WaitingRequests.Waiter waiter, ShareReply.Acquired acquired) {
@@ -277,7 +279,7 @@ public final class LeaseManager {
             count += run.size() - 1;
         }
         state.count(Outcome.DELIVERED, count);
-        return acquired(batch.chosen, batch.keyRuns);
+        return acquired(request, batch.chosen, batch.keyRuns);
     }
 
     /**
@@ -289,18 +291,15 @@ public final class LeaseManager {
         StoredDelivery.Builder lease = message.next(Status.LEASED)
                 .setCount(Math.min(before.getCount(), DELIVERY_COUNT_MAX - 1) + 1)
                 .setMemberId(request.memberId())
-                .setSessionId(request.command().getSessionId());
+                .setSessionId(request.command().getSessionId())
+                .setRequestId(request.command().getRequestId())
+                .setLeaseMillis(Math.max(
+                        request.leaseMillis(state.settings()), request.command().getLeaseMillisMin()));
         if (!request.command().hasPoll()) {
-            return lease.setLeaseMillis(state.settings().leaseMillis());
+            return lease;
         }
-        ShareCommand.Poll poll = request.command().getPoll();
         boolean isFirst = before.getCount() == 0 || before.getFirstPollMillis() == 0;
-        return lease.setIsPolled(true)
-                .setFirstPollMillis(isFirst ? context.nowMillis() : before.getFirstPollMillis())
-                .setLeaseMillis(
-                        poll.hasLeaseMillis()
-                                ? poll.getLeaseMillis()
-                                : state.settings().pollLeaseMillis());
+        return lease.setIsPolled(true).setFirstPollMillis(isFirst ? context.nowMillis() : before.getFirstPollMillis());
     }
 
     /** Removes what {@link LastAttempts} remembers about idle members. */
@@ -315,12 +314,10 @@ public final class LeaseManager {
     }
 
     /** @param chosen includes the first message of each key run */
-    private ShareReply.Acquired acquired(List<MessageRange> chosen, List<List<MessageRange>> keyRuns) {
+    private ShareReply.Acquired acquired(
+            LeaseRequest request, List<MessageRange> chosen, List<List<MessageRange>> keyRuns) {
         var acquired = ShareReply.Acquired.newBuilder()
-                .setLeaseMillis(
-                        chosen.isEmpty()
-                                ? state.settings().leaseMillis()
-                                : chosen.get(0).delivery().getLeaseMillis())
+                .setLeaseMillis(request.leaseMillis(state.settings()))
                 .setReadCommitted(state.settings().readCommitted());
 
         Set<MessageRange> inKeyRuns = new HashSet<>();
@@ -514,10 +511,23 @@ public final class LeaseManager {
                 return ShareMessages.UNKNOWN;
             }
         }
-        lastAttempts.onSettlement(memberId);
-        var settled = command.getKafka() ? settleByPartition(memberId, actions) : settleEach(memberId, actions, false);
+        if (command.getSettle().getCancelledRequestId() != 0) {
+            cancel(memberId, command.getSettle().getCancelledRequestId());
+        }
+        var settled = SettlementIds.applyOnce(state, memberId, command.getSettle(), () -> {
+            lastAttempts.onSettlement(memberId);
+            return command.getKafka() ? settleByPartition(memberId, actions) : settleEach(memberId, actions, false);
+        });
         return reply().setSettled(settled.setLeaseMillis(state.settings().leaseMillis()))
                 .build();
+    }
+
+    /** Undoes a request whose reply will not reach its consumer. */
+    private void cancel(String memberId, long requestId) {
+        endWaits(memberId, request -> request.command().getRequestId() == requestId);
+        returnUncounted(state.index().leasedBy(memberId).stream()
+                .filter(range -> range.delivery().getRequestId() == requestId)
+                .toList());
     }
 
     private ShareReply.Settled.Builder settleEach(String memberId, List<LeaseAction> actions, boolean kafka) {
@@ -647,7 +657,10 @@ public final class LeaseManager {
     private boolean maySettle(String memberId, LeaseAction action, StoredDelivery lease) {
         int count = action.getDeliveryCount();
         if (lease.getMemberId().equals(memberId)) {
-            return count == 0 || count == lease.getCount();
+            boolean isOfOtherRequest = action.getRequestId() != 0
+                    && lease.getRequestId() != 0
+                    && action.getRequestId() != lease.getRequestId();
+            return !isOfOtherRequest && (count == 0 || count == lease.getCount());
         }
         return action.getIsPolled()
                 && lease.getIsPolled()

@@ -2,6 +2,7 @@ package io.millrace.coordinator.share.lease;
 
 import io.millrace.coordinator.format.ShareCommand.Acquire;
 import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.coordinator.share.state.ShareContext;
 import io.millrace.protocol.PartitionKey;
 import java.util.HashSet;
@@ -37,6 +38,14 @@ record LeaseRequest(String memberId, Acquire command, Selection selection) {
                 // (KIP-1206).
                 !partitions.isEmpty() && !command.getWholeBatches());
         return new LeaseRequest(memberId, command, selection);
+    }
+
+    /** Returns the duration of its leases, from the moment when their messages are sent. */
+    int leaseMillis(ShareSettings settings) {
+        if (!command.hasPoll()) {
+            return settings.leaseMillis();
+        }
+        return command.getPoll().hasLeaseMillis() ? command.getPoll().getLeaseMillis() : settings.pollLeaseMillis();
     }
 
     /**

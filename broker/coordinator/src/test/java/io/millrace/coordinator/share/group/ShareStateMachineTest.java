@@ -1564,6 +1564,79 @@ class ShareStateMachineTest {
     }
 
     @Test
+    void cancellationReturnsOnlyTheLeasesOfItsRequestAndEndsItsWait() {
+        join(Map.of("max.retries", "0"));
+        produce(0, 2);
+        assertThat(acquire("a", 1)).containsExactly(0L);
+        send(requestWithId(7));
+        failOver();
+
+        send(cancellation(7));
+        assertThat(Lease.listOf(send(requestWithId(8)).getAcquired()))
+                .extracting(lease -> lease.location().offset() + "#" + lease.deliveryCount())
+                .containsExactly("1#1");
+        send(cancellation(7));
+        var lateReturn = ShareCommands.leaseAction(PARTITION, List.of(1L), Action.RETURN);
+        send(ShareCommands.settle("g", "a", lateReturn.setDeliveryCount(1).setRequestId(7)));
+        assertThat(progress().getSummary().getLeased()).isEqualTo(2);
+
+        Supplier<List<Long>> cancelled = await(requestWithId(9));
+        send(cancellation(9));
+        send(cancellation(8));
+        assertThat(cancelled.get()).isEmpty();
+        assertThat(acquire("b", 2)).containsExactly(1L);
+    }
+
+    private static ShareCommand.Builder requestWithId(long requestId) {
+        ShareCommand.Builder command = request("a", 1);
+        command.getAcquireBuilder().setRequestId(requestId);
+        return command;
+    }
+
+    private static ShareCommand.Builder cancellation(long requestId) {
+        return command("g")
+                .setSettle(ShareCommand.Settle.newBuilder().setMemberId("a").setCancelledRequestId(requestId));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void repeatedSettlementIsAppliedOnce(boolean wasCommitted) {
+        join(Map.of());
+        produce(0, 1);
+        acquire("a", 1);
+        var command = ShareCommands.settle("g", "a", ShareCommands.leaseAction(PARTITION, List.of(0L), Action.RETURN))
+                .setKafka(true);
+        command.getSettleBuilder().setId(3);
+        if (wasCommitted) {
+            send(command);
+            assertThat(acquire("a", 1)).containsExactly(0L);
+        }
+        failOver();
+
+        command.getSettleBuilder().setIsRepeated(true);
+        assertThat(send(command).getSettled().getNotLeased(0).getOffsetsList()).isEmpty();
+        assertThat(progress().getSummary().getLeased()).isEqualTo(wasCommitted ? 1 : 0);
+    }
+
+    @Test
+    void shortLeaseDoesNotExpireBeforeItsMessageIsSent() {
+        join(Map.of("lease.ms", "0", "max.retries", "0"));
+        produce(0, 1);
+        poll("first", 0, 0);
+        ShareCommand.Builder poll = pollCommand("p", 1);
+        poll.getAcquireBuilder().setLeaseMillisMin(5_000);
+        ShareReply.Acquired acquired = send(poll).getAcquired();
+        assertThat(offsetsOf(acquired)).containsExactly(0L);
+        assertThat(acquired.getLeaseMillis()).isZero();
+
+        advance(4_999);
+        assertThat(deadLetters).isEmpty();
+        assertThat(renew("p", 0, 0)).isTrue();
+        advance(1);
+        assertThat(deadLetters).hasSize(1);
+    }
+
+    @Test
     void repeatedPollGetsTheLeasesOfItsLostReply() {
         send(ShareCommands.alter("g", Map.of("ordering", "key")));
         produce(1, 2);

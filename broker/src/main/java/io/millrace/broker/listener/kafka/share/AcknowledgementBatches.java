@@ -73,6 +73,15 @@ final class AcknowledgementBatches {
         }
     }
 
+    /** Returns the number of records that the consumer no longer processes. */
+    int finishedCount() {
+        return offsets
+                - settlements.values().stream()
+                        .map(byAction -> byAction.get(Settlement.Action.RENEW))
+                        .mapToInt(renewal -> renewal == null ? 0 : renewal.getOffsetsCount())
+                        .sum();
+    }
+
     Set<SessionPartition> partitions() {
         return settlements.keySet();
     }

@@ -5,6 +5,7 @@ import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.RecordChunks;
 import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.errors.ApiError;
+import io.millrace.errors.ClusterError;
 import io.millrace.errors.RequestError;
 import io.millrace.protocol.v1.Settlement;
 import io.millrace.requests.Apis;
@@ -16,6 +17,7 @@ import io.millrace.requests.share.SettlementError;
 import io.millrace.requests.share.ShareApi;
 import io.millrace.requests.share.ShareSubscriber;
 import io.millrace.requests.share.SharedPartition;
+import io.millrace.requests.share.UnsentLeases;
 import io.millrace.shaded.kafka.common.Uuid;
 import io.millrace.shaded.kafka.common.errors.RetriableException;
 import io.millrace.shaded.kafka.common.message.ShareAcknowledgeRequestData;
@@ -61,9 +63,9 @@ final class ShareFetchHandlers {
     private final ShareSessionCache sessions;
     private final TopicIds ids;
 
-    ShareFetchHandlers(Apis apis) {
+    ShareFetchHandlers(Apis apis, ShareSessionCache sessions) {
         this.apis = apis;
-        this.sessions = new ShareSessionCache(apis.queues().shares());
+        this.sessions = sessions;
         this.ids = new TopicIds(apis.clusterId());
     }
 
@@ -133,6 +135,9 @@ final class ShareFetchHandlers {
         private final AcknowledgementBatches acknowledgements;
         private final Map<Uuid, Map<Integer, PartitionData>> results = new LinkedHashMap<>();
         private CompletionStage<List<Delivery>> acquiredWithSettlements = CompletableFuture.completedFuture(List.of());
+
+        /** The id of the latest request for records. */
+        private long requestId;
 
         SessionExchange(ShareSession session, KafkaRequest request, boolean renews) {
             this.acknowledgements = new AcknowledgementBatches(renews);
@@ -224,6 +229,7 @@ final class ShareFetchHandlers {
          */
         private CompletionStage<Void> settle(
                 Function<List<Settlement>, CompletionStage<List<SettlementError>>> sender) {
+            session.onAcknowledged(acknowledgements.finishedCount());
             List<Settlement> settlements = new ArrayList<>();
             // Parallel to the settlements, because the API reports a failure by its index.
             List<PartitionData> owners = new ArrayList<>();
@@ -280,26 +286,26 @@ final class ShareFetchHandlers {
                     request.clientId(),
                     targets.stream().map(SharedPartition::topic).distinct().toList(),
                     session.id);
-            var limits = new AcquireLimits(
-                    targets,
-                    data.maxRecords(),
-                    Math.max(1, data.maxBytes()),
-                    Math.max(0, Math.min(data.maxWaitMs(), WAIT_MILLIS_MAX)),
-                    data.shareAcquireMode() == BATCH_OPTIMIZED);
             ResponseMemoryPool.Reservation memory = request.responseMemory().newReservation();
             request.onResponseWritten(memory::release);
             return settle(all -> {
-                        var exchange = api.settleAndAcquire(subscriber, all, true, limits, request.context(), memory);
+                        var exchange = api.settleAndAcquire(
+                                subscriber, all, true, newRequest(targets, data), request.context(), memory);
                         acquiredWithSettlements = exchange.acquired();
                         return exchange.settled();
                     })
                     .thenCompose(settled -> acquiredWithSettlements)
                     .thenCompose(deliveries -> deliveries.isEmpty()
-                            ? api.acquire(subscriber, limits, request.context(), memory)
+                            ? api.acquire(subscriber, newRequest(targets, data), request.context(), memory)
                             : CompletableFuture.completedFuture(deliveries))
                     .thenAccept(deliveries -> addRecords(subscriber, deliveries))
                     .exceptionallyCompose(thrown -> {
                         ApiError error = request.error(thrown);
+                        if (error.equals(ClusterError.BrokerNotReady.STOPPING)) {
+                            // With an error, the client would look up the new leaders, and discard its
+                            // acknowledgements.
+                            return backOff(data);
+                        }
                         targets.forEach(target -> result(target)
                                 .setErrorCode(fetchError(error).code())
                                 .setCurrentLeader(new ShareFetchResponseData.LeaderIdAndEpoch()
@@ -310,12 +316,27 @@ final class ShareFetchHandlers {
                     });
         }
 
+        private AcquireLimits newRequest(List<SharedPartition> targets, ShareFetchRequestData data) {
+            var limits = new AcquireLimits(
+                    targets,
+                    data.maxRecords(),
+                    Math.max(1, data.maxBytes()),
+                    Math.max(0, Math.min(data.maxWaitMs(), WAIT_MILLIS_MAX)),
+                    data.shareAcquireMode() == BATCH_OPTIMIZED);
+            requestId = limits.requestId();
+            session.onAcquiring(requestId);
+            return limits;
+        }
+
+        /** Adds records to the response, or returns them if the connection or the session has ended meanwhile. */
         private void addRecords(ShareSubscriber subscriber, List<Delivery> deliveries) {
-            if (request.responseMemory().isClosed()) { // The connection ended during the wait.
-                // The client never saw these records, so this attempt must not count towards their delivery limit.
-                apis.queues().shares().returnUnsent(subscriber, deliveries, request.context());
+            UnsentLeases unsent = api.unsentLeases(subscriber, requestId, request.context());
+            int count = deliveries.stream().mapToInt(it -> it.leases().size()).sum();
+            if (request.responseMemory().isClosed() || !session.trySend(count)) {
+                unsent.returnAll(deliveries);
                 return;
             }
+            var _ = unsent.start(deliveries);
             for (Delivery delivery : deliveries) {
                 PartitionData result = result(delivery.partition()).setRecords(new RecordChunks(delivery.batches()));
                 for (Delivery.Run run : delivery.runs()) {

@@ -10,16 +10,35 @@ import io.millrace.shaded.kafka.common.message.ShareFetchRequestData;
 import io.millrace.shaded.kafka.common.message.ShareGroupDescribeRequestData;
 import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatRequestData;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 
-/** The list of the share group APIs and their versions. */
+/** The list of the share group APIs and their versions, and the sessions that they share. Thread-safe. */
 public final class ShareHandlers {
-    private ShareHandlers() {}
+    /** How long a stopping broker waits for acknowledgements. */
+    private static final long DRAIN_MILLIS = 3_000;
 
-    public static void register(KafkaHandlers handlers, Apis apis) {
+    private final Apis apis;
+    private final ShareSessionCache sessions;
+
+    public ShareHandlers(Apis apis) {
+        this.apis = apis;
+        this.sessions = new ShareSessionCache(apis.queues().shares());
+    }
+
+    /**
+     * Waits until the consumers have acknowledged the records that this broker has sent, or until a timeout. A Kafka
+     * consumer acknowledges a record only in the session that delivered it, so the connections must stay open until then.
+     */
+    public CompletionStage<Void> drain() {
+        return sessions.drain().completeOnTimeout(null, DRAIN_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    public void register(KafkaHandlers handlers) {
         ShareHeartbeatHandler members = new ShareHeartbeatHandler(apis);
         handlers.add(ApiKeys.SHARE_GROUP_HEARTBEAT, 1, 1, ShareGroupHeartbeatRequestData.class, members::heartbeat);
 
-        ShareFetchHandlers records = new ShareFetchHandlers(apis);
+        ShareFetchHandlers records = new ShareFetchHandlers(apis, sessions);
         handlers.add(ApiKeys.SHARE_FETCH, 1, 2, ShareFetchRequestData.class, records::fetch);
         handlers.add(ApiKeys.SHARE_ACKNOWLEDGE, 1, 2, ShareAcknowledgeRequestData.class, records::acknowledge);
 

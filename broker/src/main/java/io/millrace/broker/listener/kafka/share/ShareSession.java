@@ -3,7 +3,9 @@ package io.millrace.broker.listener.kafka.share;
 import io.millrace.requests.memory.StateAllowance;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListSet;
+import org.jspecify.annotations.Nullable;
 
 /** The partitions that a member fetches from one broker. Requests list only the changes. Thread-safe. */
 final class ShareSession {
@@ -37,6 +39,14 @@ final class ShareSession {
     private long chargedBytes;
     private boolean ended;
 
+    private long unsentRequestId;
+
+    /** The number of records that were sent and not acknowledged. It is too high if the client has dropped some. */
+    private long unacknowledged;
+
+    /** Null until the broker stops. */
+    private @Nullable CompletableFuture<Void> drained;
+
     ShareSession(String group, String memberId, long id, StateAllowance allowance) {
         this.allowance = allowance;
         this.group = group;
@@ -65,9 +75,44 @@ final class ShareSession {
         return true;
     }
 
+    synchronized void onAcquiring(long requestId) {
+        unsentRequestId = requestId;
+    }
+
+    /** Counts the records of a response. If it returns false, they must be returned instead. */
+    synchronized boolean trySend(int records) {
+        if (ended || drained != null) {
+            return false;
+        }
+        unsentRequestId = 0;
+        unacknowledged += records;
+        return true;
+    }
+
+    synchronized void onAcknowledged(long records) {
+        unacknowledged = Math.max(0, unacknowledged - records);
+        if (unacknowledged == 0 && drained != null) {
+            drained.complete(null);
+        }
+    }
+
+    /** Sends no more records. The future completes when the client has acknowledged the earlier ones, or has left. */
+    synchronized CompletableFuture<Void> drain() {
+        CompletableFuture<Void> result = drained == null ? new CompletableFuture<>() : drained;
+        drained = result;
+        onAcknowledged(0);
+        return result;
+    }
+
+    /** Returns the request for records whose result is not in a response yet, or 0. */
+    synchronized long unsentRequestId() {
+        return unsentRequestId;
+    }
+
     /** Drops the partitions, because the connection may refer to this session for longer. Idempotent. */
     synchronized void release() {
         ended = true;
+        onAcknowledged(unacknowledged);
         partitions.clear();
         allowance.release(chargedBytes);
         chargedBytes = 0;

@@ -52,7 +52,8 @@ final class ShareSessionCache {
         return session;
     }
 
-    @Nullable ShareSession find(String group, String memberId, RequestContext caller) {
+    @Nullable
+    ShareSession find(String group, String memberId, RequestContext caller) {
         return sessions.get(key(group, memberId, caller));
     }
 
@@ -63,8 +64,14 @@ final class ShareSessionCache {
         // A member can reconnect and open a session before its old connection is seen to close. Both sessions have the
         // same id, so ending the old one would release the leases of the new one.
         return sessions.remove(key(session.group, session.memberId, caller), session)
-                ? shares.endSession(member, disconnected, caller)
+                ? shares.endSession(member, session.unsentRequestId(), disconnected, caller)
                 : CompletableFuture.completedFuture(null);
+    }
+
+    /** Returns a future that completes when all sessions have {@linkplain ShareSession#drain drained}. */
+    CompletableFuture<Void> drain() {
+        return CompletableFuture.allOf(
+                sessions.values().stream().map(ShareSession::drain).toArray(CompletableFuture<?>[]::new));
     }
 
     /** Valid names have no control characters. */
