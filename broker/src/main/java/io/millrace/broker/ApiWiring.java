@@ -176,6 +176,7 @@ final class ApiWiring {
         checks.add(() -> StorageHealth.quotaFindings(node.quotas.storage().usages()));
         checks.add(coordinators.backgroundWork::findings);
         checks.add(coordinators::evictionFindings);
+        checks.add(coordinators::retentionFindings);
         checks.add(() -> coordinators
                 .shares
                 .fullGroups()

@@ -30,6 +30,7 @@ import io.millrace.coordinator.schema.SchemaCoordinator;
 import io.millrace.coordinator.schema.SchemaCoordinatorClient;
 import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.share.DeadLetterTopics;
+import io.millrace.coordinator.share.ReaderLookup;
 import io.millrace.coordinator.share.ShareCoordinator;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.share.ShareRetention;
@@ -82,6 +83,7 @@ final class CoordinatorWiring {
     final ShareCoordinator shares;
     final BackgroundWorkMonitoring backgroundWork;
 
+    private final ShareRetention retention;
     private final ProcessResources resources;
     private final BrokerSettings settings;
     private final NodeWiring node;
@@ -142,7 +144,7 @@ final class CoordinatorWiring {
         this.manager = context.spawn(
                 CoordinatorManager.create(node.leaderDirectory, types, runtimeSettings()), "coordinators");
         startOrphanCheck(context);
-        startShareRetention(context);
+        this.retention = startShareRetention(context);
         repeat(context, "schema-refresh", SchemaResolver.REFRESH_INTERVAL, schemaResolver::refresh);
 
         CapacityRegistry registry = resources.metrics.capacities();
@@ -168,6 +170,15 @@ final class CoordinatorWiring {
                         "broker " + settings.brokerId(),
                         "it has evicted idle transactional ids in the last hour"))
                 : List.of();
+    }
+
+    List<Finding> retentionFindings() {
+        return retention.pins().stream()
+                .map(pin -> new Finding(
+                        Problem.READER_PINS_DISK,
+                        pin.reader() + " on " + pin.topic() + "-" + pin.partition(),
+                        pin.detail()))
+                .toList();
     }
 
     private void warnIfCountDiffers(TopicMetadata topic) {
@@ -309,16 +320,18 @@ final class CoordinatorWiring {
         repeat(context, "orphaned-transactions", settings.transactions().orphanCheckInterval(), resolver::check);
     }
 
-    private void startShareRetention(ActorContext<?> context) {
+    private ShareRetention startShareRetention(ActorContext<?> context) {
         var gateway = node.gateway.as(Owner.NONE).withoutMetrics();
         ShareRetention retention = new ShareRetention(
                 node.ledPartitions,
                 node.metadata::current,
                 node.metadataReader::read,
                 new ShareCoordinatorClient(node.metadata::current, gateway, node.controllerClient),
+                new ReaderLookup(node.metadata::current, gateway, node.controllerClient),
                 gateway);
         resources.metrics.shares().registerRetention(retention::blockedPartitions);
         repeat(context, "share-retention", ShareRetention.interval(settings.cleanupInterval()), retention::check);
+        return retention;
     }
 
     private static void repeat(ActorContext<?> context, String name, Duration interval, Runnable task) {

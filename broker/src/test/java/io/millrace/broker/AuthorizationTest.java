@@ -503,6 +503,24 @@ class AuthorizationTest {
     }
 
     @Test
+    void readerThatHoldsRecordsIsNamedOnlyWithTheRightToDescribeIt() throws Exception {
+        topic = "held";
+        prepare("CreateTopic", fill("{'name':'$T','partitions':1,'settings':{'retention.share.groups':'workers'}}"));
+        prepare("Produce", fill(PRODUCE));
+        prepare("ResetOffsets", "{'group':'holder','partitions':[{'topic':'held'}],'earliest':true}");
+        String describe = fill("{'name':'$T','includeReaders':true}");
+        Acl own = allow(DESCRIBE, Resource.topic(topic));
+
+        grant(own, allow(DESCRIBE, Resource.group("holder")));
+        Await.untilAsserted(
+                () -> assertThat(alice.send("DescribeTopic", describe)).contains("holder"));
+        grant(own);
+        Await.untilAsserted(() -> assertThat(alice.send("DescribeTopic", describe))
+                .contains("CONSUMER_GROUP")
+                .doesNotContain("holder"));
+    }
+
+    @Test
     void referencesIdsAndRegistrySettingsNeedFurtherRights() throws Exception {
         String referring = fill("{'subject':'$G','schema':{'type':'PROTOBUF','text':'message N {}',"
                 + "'references':[{'name':'m.proto','subject':'base','version':1}]}}");

@@ -61,9 +61,15 @@ class BackgroundWorkMonitoringTest {
                 HealthReport.Status.WARNING,
                 List.of(group),
                 new HealthStatistics(0, 0, 0, 0, 0, 0, 0));
-        assertThat(report.withTopics("secret"::equals).problems().get(0).affected())
+        assertThat(report.restrictedTo("secret"::equals, any -> true)
+                        .problems()
+                        .get(0)
+                        .affected())
                 .hasSize(2);
-        assertThat(report.withTopics("other"::equals).problems().get(0).affected())
+        assertThat(report.restrictedTo("other"::equals, any -> true)
+                        .problems()
+                        .get(0)
+                        .affected())
                 .isEmpty();
     }
 }

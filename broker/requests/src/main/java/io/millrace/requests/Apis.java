@@ -8,6 +8,7 @@ import io.millrace.coordinator.scheduler.SchedulerClient;
 import io.millrace.coordinator.schema.SchemaArchive;
 import io.millrace.coordinator.schema.SchemaCoordinatorClient;
 import io.millrace.coordinator.schema.SchemaResolver;
+import io.millrace.coordinator.share.ReaderLookup;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.coordinator.transfer.PartitionReader;
@@ -33,6 +34,7 @@ import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.requests.admin.AdminApi;
 import io.millrace.requests.admin.ClusterAdminApi;
 import io.millrace.requests.admin.ClusterApi;
+import io.millrace.requests.admin.HoldingReaders;
 import io.millrace.requests.admin.RecordDeletion;
 import io.millrace.requests.admin.StalledWriteApi;
 import io.millrace.requests.admin.StopCheckApi;
@@ -243,7 +245,11 @@ public record Apis(
                 live,
                 backend.tiering(),
                 new SchemaArchive(backend.schemas()),
-                new RecordDeletion(access, backend.topics(), backend.gateway(), timeouts));
+                new RecordDeletion(access, backend.topics(), backend.gateway(), timeouts),
+                new HoldingReaders(
+                        access,
+                        owner -> new ReaderLookup(
+                                backend.topics()::metadata, backend.gateway().as(owner), backend.controllerClient())));
         ClusterAdminApi clusterAdmin = new ClusterAdminApi(
                 access,
                 backend.topics(),

@@ -21,6 +21,7 @@ import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.CreateTopicResponse;
 import io.millrace.protocol.v1.DescribeTopicRequest;
 import io.millrace.protocol.v1.DescribeTopicResponse;
+import io.millrace.protocol.v1.HoldingReader;
 import io.millrace.protocol.v1.ListTopicsRequest;
 import io.millrace.protocol.v1.ListTopicsResponse;
 import io.millrace.protocol.v1.Partition;
@@ -378,7 +379,12 @@ public final class TopicCommands implements Runnable {
 
         @Override
         protected void run(MillraceClient client) {
-            DescribeTopicResponse found = describe(client, topic);
+            DescribeTopicResponse found = client.call(
+                    AdminServiceGrpc.getDescribeTopicMethod(),
+                    DescribeTopicRequest.newBuilder()
+                            .setName(topic)
+                            .setIncludeReaders(true)
+                            .build());
             console.print(json ? Json.line(found) : table(found));
             console.warn(warnings(found));
         }
@@ -405,7 +411,30 @@ public final class TopicCommands implements Runnable {
                     + replicationFactor(topic) + formatOwner(topic) + "\n"
                     + (settings.isEmpty() ? "" : settings + "\n")
                     + table
+                    + readerTable(described.getPartitionsList())
                     + (url.isEmpty() ? "" : "\nTiered to " + url + "\n" + remoteTable(described.getPartitionsList()));
+        }
+
+        private static String readerTable(List<PartitionState> partitions) {
+            List<PartitionState> held =
+                    partitions.stream().filter(PartitionState::hasHeldBy).toList();
+            Table table = new Table("PARTITION", "KEPT FROM", "RECORDS", "KEPT FOR");
+            for (PartitionState partition : held) {
+                HoldingReader reader = partition.getHeldBy();
+                String kind = switch (reader.getKind()) {
+                    case CONSUMER_GROUP -> "consumer group";
+                    case SHARE_GROUP -> "share group";
+                    case ROUTE -> "route";
+                    case SKIPPED_BY_SHARE_GROUP -> "jobs skipped by share group";
+                    case KIND_UNSPECIFIED, UNRECOGNIZED -> "reader";
+                };
+                table.row(
+                        partition.getPartition(),
+                        reader.getOffset(),
+                        partition.getHighWatermark() - reader.getOffset(),
+                        kind + " " + (reader.getName().isEmpty() ? "(hidden)" : reader.getName()));
+            }
+            return held.isEmpty() ? "" : "\n" + table;
         }
 
         private static Table remoteTable(List<PartitionState> partitions) {

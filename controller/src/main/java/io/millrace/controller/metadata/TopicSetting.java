@@ -48,8 +48,8 @@ public final class TopicSetting {
             FeatureRange.QUEUE_OPERATIONS_LEVEL,
             "retention.share.groups",
             listOf("share groups", "\\P{Cc}{1,249}"),
-            "A record is deleted once all of these share groups have finished it. The broker's default retention"
-                    + " limits then do not apply.");
+            "A record is deleted once all of these share groups have finished it, and all other readers have"
+                    + " passed it. The broker's default retention limits then do not apply.");
     public static final Setting<Integer> SEGMENT_BYTES = define(
             "segment.bytes",
             "log.segment.bytes",

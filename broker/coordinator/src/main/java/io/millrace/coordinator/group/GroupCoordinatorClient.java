@@ -251,7 +251,7 @@ public final class GroupCoordinatorClient {
 
     private static CommandKind kindOf(GroupCommand command) {
         return switch (command.getTypeCase()) {
-            case FETCH_OFFSETS, DESCRIBE, DESCRIBE_CLASSIC, LIST_GROUPS, LIST_PENDING, LIST_POSITIONS ->
+            case FETCH_OFFSETS, DESCRIBE, DESCRIBE_CLASSIC, LIST_GROUPS, LIST_PENDING, LIST_POSITIONS, FIND_READERS ->
                 CommandKind.READ;
             case HEARTBEAT, CONSUMER_HEARTBEAT, LEAVE, END_TRANSACTION, DELETE_OFFSETS -> CommandKind.IDEMPOTENT_WRITE;
             case CLASSIC, KAFKA_COMMIT, DELETE, TYPE_NOT_SET -> CommandKind.WRITE;
@@ -282,7 +282,7 @@ public final class GroupCoordinatorClient {
             // This broker may not have heard of the topic yet.
             case FETCH_OFFSETS -> command.getFetchOffsets().getRequireStable();
             case LEAVE, DELETE_OFFSETS, DELETE, DESCRIBE, DESCRIBE_CLASSIC -> false;
-            case LIST_GROUPS, LIST_PENDING, LIST_POSITIONS, TYPE_NOT_SET -> false;
+            case LIST_GROUPS, LIST_PENDING, LIST_POSITIONS, FIND_READERS, TYPE_NOT_SET -> false;
         };
         return createsGroup
                 ? coordinators.ensureTopic(timeoutMillis).thenApply(Optional::of)

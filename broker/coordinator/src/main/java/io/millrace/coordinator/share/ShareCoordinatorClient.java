@@ -301,8 +301,14 @@ public final class ShareCoordinatorClient {
 
     private static CommandKind kindOf(ShareCommand command) {
         return switch (command.getTypeCase()) {
-            case DESCRIBE, LIST_GROUPS, LIST_MESSAGES, TRACE_MESSAGE, FIND_FINISHED, EXPORT_STATE, READ_COPY ->
-                CommandKind.READ;
+            case DESCRIBE,
+                    LIST_GROUPS,
+                    LIST_MESSAGES,
+                    TRACE_MESSAGE,
+                    FIND_FINISHED,
+                    FIND_READERS,
+                    EXPORT_STATE,
+                    READ_COPY -> CommandKind.READ;
             // A repeated poll gets the leases of the lost reply. Any other request would get further messages.
             case ACQUIRE -> command.getAcquire().hasPoll() ? CommandKind.IDEMPOTENT_WRITE : CommandKind.WRITE;
             case HEARTBEAT, LEAVE, END_SESSION, ALTER, RESOLVE_DEAD_LETTERS, IMPORT_STATE ->

@@ -2,6 +2,7 @@ package io.millrace.coordinator.share;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.coordinator.format.ReaderPosition;
 import io.millrace.coordinator.format.ShareCommand.GroupPartition;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.ShareRetentionPlanner.Candidate;
@@ -10,6 +11,7 @@ import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.PublishedOffsets;
+import io.millrace.protocol.PartitionKey;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -22,6 +24,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -47,13 +50,16 @@ public final class ShareRetention {
     private final Supplier<ClusterMetadata> metadata;
     private final LongFunction<CompletionStage<ClusterMetadata>> latestMetadata;
     private final ShareCoordinatorClient coordinators;
+    private final ReaderLookup readers;
     private final PartitionGateway gateway;
+    private final PinnedPartitions pinned = new PinnedPartitions();
     private final ShareRetentionPlanner planner = new ShareRetentionPlanner();
 
     /** Prevents overlapping checks, and publishes the planner from one check to the next. */
     private final AtomicBoolean isChecking = new AtomicBoolean();
 
     private volatile int blockedPartitions;
+    private volatile List<PinnedPartitions.Pin> pins = List.of();
 
     /** @param latestMetadata a linearizable read of the metadata, given its timeout in milliseconds */
     public ShareRetention(
@@ -61,11 +67,13 @@ public final class ShareRetention {
             Supplier<ClusterMetadata> metadata,
             LongFunction<CompletionStage<ClusterMetadata>> latestMetadata,
             ShareCoordinatorClient coordinators,
+            ReaderLookup readers,
             PartitionGateway gateway) {
         this.partitions = partitions;
         this.metadata = metadata;
         this.latestMetadata = latestMetadata;
         this.coordinators = coordinators;
+        this.readers = readers;
         this.gateway = gateway;
     }
 
@@ -74,9 +82,14 @@ public final class ShareRetention {
         return cleanupInterval.compareTo(INTERVAL_MAX) < 0 ? cleanupInterval : INTERVAL_MAX;
     }
 
-    /** Returns how many partitions had records and a group without a known offset, at the latest complete check. */
+    /** Returns how many partitions kept records because the offset of a reader was unknown, at the latest check. */
     public int blockedPartitions() {
         return blockedPartitions;
+    }
+
+    /** Returns the partitions in which a reader has kept finished records for a long time, at the latest check. */
+    public List<PinnedPartitions.Pin> pins() {
+        return pins;
     }
 
     /** Starts a check, unless the previous one is still in progress. It does not block. */
@@ -89,6 +102,7 @@ public final class ShareRetention {
                             LOG.warn("The check of retention.share.groups has failed, and will be repeated", failure);
                         }
                         blockedPartitions = planner.blockedPartitions();
+                        pins = pinned.pins();
                         isChecking.set(false);
                     });
         }
@@ -122,6 +136,7 @@ public final class ShareRetention {
 
     private CompletionStage<?> checkAll(List<Candidate> candidates) {
         planner.startCheck(candidates);
+        Map<Candidate, Long> finished = new HashMap<>();
         CompletionStage<Void> all = CompletableFuture.completedFuture(null);
         int from = 0;
         int queries = 0;
@@ -129,30 +144,32 @@ public final class ShareRetention {
             queries += candidates.get(i).groups().size();
             if (queries >= BATCH_QUERIES || i == candidates.size() - 1) {
                 List<Candidate> batch = candidates.subList(from, i + 1);
-                all = all.thenCompose(done -> checkBatch(batch));
+                all = all.thenCompose(done -> checkBatch(batch, finished));
                 from = i + 1;
                 queries = 0;
             }
         }
-        return all;
+        return all.thenCompose(done -> {
+            pinned.retain(finished.keySet().stream().map(Candidate::partition).collect(Collectors.toSet()));
+            return finished.isEmpty() ? CompletableFuture.completedFuture(null) : deleteUnread(finished);
+        });
     }
 
-    private CompletionStage<Void> checkBatch(List<Candidate> batch) {
+    /** Adds the offsets up to which the named groups allow a deletion. */
+    private CompletionStage<Void> checkBatch(List<Candidate> batch, Map<Candidate, Long> finished) {
         List<GroupPartition> queries = batch.stream()
                 .flatMap(candidate -> candidate.groups().stream().map(group -> query(group, candidate)))
                 .toList();
         return coordinators
                 .findFinished(queries, metadata.get().appliedIndex(), gateway.nowMillis() + TIMEOUT_MILLIS)
-                .thenCompose(found -> {
-                    Map<Candidate, Long> starts = new HashMap<>();
+                .thenAccept(found -> {
                     for (Candidate candidate : batch) {
                         planner.decide(candidate, group -> {
                                     Long offset = found.get(query(group, candidate));
                                     return offset == null ? OptionalLong.empty() : OptionalLong.of(offset);
                                 })
-                                .ifPresent(offset -> starts.put(candidate, offset));
+                                .ifPresent(offset -> finished.put(candidate, offset));
                     }
-                    return starts.isEmpty() ? CompletableFuture.completedFuture(null) : delete(starts);
                 });
     }
 
@@ -161,6 +178,37 @@ public final class ShareRetention {
                 .setGroup(group)
                 .setPartition(CommonMessages.encode(candidate.partition().key()))
                 .build();
+    }
+
+    /** Reads the metadata first, because this broker may not know yet that a kind of coordinator exists. */
+    private CompletionStage<Void> deleteUnread(Map<Candidate, Long> finished) {
+        Map<PartitionKey, Long> logStarts = finished.keySet().stream()
+                .collect(Collectors.toMap(it -> it.partition().key(), Candidate::logStartOffset));
+        return latestMetadata
+                .apply(TIMEOUT_MILLIS)
+                .thenCompose(latest -> readers.findSlowest(logStarts, latest, TIMEOUT_MILLIS))
+                .whenComplete((slowest, failure) -> planner.countBlocked(failure == null ? 0 : finished.size()))
+                .thenCompose(slowest -> delete(limitToReaders(finished, slowest)))
+                .exceptionally(failure -> {
+                    LOG.info("Cannot delete finished records until the next check: {}", failure.toString());
+                    return null;
+                });
+    }
+
+    private Map<Candidate, Long> limitToReaders(
+            Map<Candidate, Long> finished, Map<PartitionKey, ReaderPosition> slowest) {
+        Map<Candidate, Long> starts = new HashMap<>();
+        finished.forEach((candidate, offset) -> {
+            // The named groups are readers too. If there is none, they have been deleted during this check.
+            ReaderPosition reader = slowest.get(candidate.partition().key());
+            if (reader != null) {
+                pinned.observe(candidate.partition(), offset, reader);
+                if (reader.getOffset() > candidate.logStartOffset()) {
+                    starts.put(candidate, Math.min(offset, reader.getOffset()));
+                }
+            }
+        });
+        return starts;
     }
 
     /** Reads the metadata again, because this broker may not know yet that a group was added to the setting. */
@@ -178,10 +226,6 @@ public final class ShareRetention {
                                         deadline)
                                 .response()
                                 .toCompletableFuture())
-                        .toArray(CompletableFuture<?>[]::new)))
-                .exceptionally(failure -> {
-                    LOG.info("Cannot delete finished records until the next check: {}", failure.toString());
-                    return null;
-                });
+                        .toArray(CompletableFuture<?>[]::new)));
     }
 }

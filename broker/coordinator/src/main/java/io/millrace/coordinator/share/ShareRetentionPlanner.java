@@ -39,7 +39,8 @@ final class ShareRetentionPlanner {
     }
 
     /**
-     * Returns the new log start offset, or empty if nothing is to be deleted. Call it once per candidate and check.
+     * Returns the offset up to which the named groups allow a deletion, or empty if they allow none. Other readers can
+     * lower it. Call it once per candidate and check.
      *
      * @param firstNeeded returns the first offset that a group may still read, or empty if that is unknown
      */
@@ -64,7 +65,12 @@ final class ShareRetentionPlanner {
         return offset > candidate.logStartOffset() ? OptionalLong.of(offset) : OptionalLong.empty();
     }
 
-    /** Returns how many partitions of the current check have a group whose offset is unknown. */
+    /** Counts partitions that keep their records, because the offsets of their other readers are unknown. */
+    void countBlocked(int partitions) {
+        blocked += partitions;
+    }
+
+    /** Returns how many partitions of the current check have a reader whose offset is unknown. */
     int blockedPartitions() {
         return blocked;
     }

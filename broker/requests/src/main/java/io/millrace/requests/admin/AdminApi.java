@@ -96,6 +96,7 @@ public final class AdminApi {
     private final RequestTimeouts timeouts;
     private final LiveSettings settings;
     private final RecordDeletion recordDeletion;
+    private final HoldingReaders readers;
     private final BrokerTiering tiering;
     private final SchemaArchive schemas;
     private final TopicAutoCreator autoCreator;
@@ -113,7 +114,9 @@ public final class AdminApi {
             LiveSettings settings,
             BrokerTiering tiering,
             SchemaArchive schemas,
-            RecordDeletion recordDeletion) {
+            RecordDeletion recordDeletion,
+            HoldingReaders readers) {
+        this.readers = readers;
         this.tiering = tiering;
         this.schemas = schemas;
         this.recordDeletion = recordDeletion;
@@ -647,12 +650,14 @@ public final class AdminApi {
     public CompletionStage<DescribeTopicResponse> describeTopic(DescribeTopicRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.topic(request.getName()));
         Duration timeout = timeout(context);
-        if (!request.getLinearizable()) {
-            return describe(topics.topic(request.getName()), timeout);
-        }
-        return metadataReader
-                .read(timeout.toMillis())
-                .thenCompose(current -> describe(topics.topic(request.getName()), timeout));
+        CompletionStage<DescribeTopicResponse> described = request.getLinearizable()
+                ? metadataReader
+                        .read(timeout.toMillis())
+                        .thenCompose(current -> describe(topics.topic(request.getName()), timeout))
+                : describe(topics.topic(request.getName()), timeout);
+        return request.getIncludeReaders()
+                ? described.thenCompose(topic -> readers.addTo(topic, topics.metadata(), context))
+                : described;
     }
 
     private CompletionStage<DescribeTopicResponse> describe(TopicMetadata topic, Duration timeout) {

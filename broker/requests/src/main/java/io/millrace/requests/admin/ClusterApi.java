@@ -94,7 +94,9 @@ public final class ClusterApi {
      */
     public CompletionStage<GetHealthResponse> getHealth(GetHealthRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        return health.check().thenApply(report -> toResponse(report.withTopics(access.visibleTopics(context))));
+        return health.check()
+                .thenApply(report ->
+                        toResponse(report.restrictedTo(access.visibleTopics(context), access.visibleGroups(context))));
     }
 
     private GetHealthResponse toResponse(HealthReport report) {

@@ -27,8 +27,8 @@ public record HealthReport(int brokerId, Instant at, Status status, List<Group> 
         });
     }
 
-    /** Returns a copy that lists only the partitions of the visible topics. The counts and the status stay the same. */
-    public HealthReport withTopics(Predicate<String> visible) {
+    /** Returns a copy that names only the visible topics and groups. The counts and the status stay the same. */
+    public HealthReport restrictedTo(Predicate<String> visibleTopics, Predicate<String> visibleGroups) {
         List<Group> filtered = problems.stream()
                 .map(group -> new Group(
                         group.problem(),
@@ -37,7 +37,8 @@ public record HealthReport(int brokerId, Instant at, Status status, List<Group> 
                         group.since(),
                         group.remedy(),
                         group.affected().stream()
-                                .filter(one -> one.topic().map(visible::test).orElse(true))
+                                .filter(one -> one.names(Affected.TOPICS).allMatch(visibleTopics))
+                                .filter(one -> one.names(Affected.GROUPS).allMatch(visibleGroups))
                                 .toList()))
                 .toList();
         return new HealthReport(brokerId, at, status, filtered, statistics);
@@ -80,15 +81,23 @@ public record HealthReport(int brokerId, Instant at, Status status, List<Group> 
      * @param since when this broker first saw it; it may have started earlier
      */
     public record Affected(String subject, String detail, Instant since) {
-        private static final Pattern PARTITION_OR_REPLICA = Pattern.compile("(\\S+)-\\d+( on broker \\d+)?");
+        /** The forms of a subject that name a topic. The last two are a reader of a partition, and a route's target. */
+        private static final List<Pattern> TOPICS = Stream.of(
+                        "(\\S+)-\\d+(?: on broker \\d+)?",
+                        "write \\S+ of (\\S+)",
+                        "(?s)(?:consumer group|share group|route) .+ on (\\S+)-\\d+",
+                        "route \\S+ to (\\S+) on \\S+")
+                .map(Pattern::compile)
+                .toList();
 
-        private static final Pattern WRITE = Pattern.compile("write \\S+ of (\\S+)");
+        private static final List<Pattern> GROUPS =
+                List.of(Pattern.compile("(?s)(?:consumer|share) group (.+?)(?: on \\S+-\\d+)?"));
 
-        private Optional<String> topic() {
-            return Stream.of(PARTITION_OR_REPLICA.matcher(subject), WRITE.matcher(subject))
+        private Stream<String> names(List<Pattern> forms) {
+            return forms.stream()
+                    .map(form -> form.matcher(subject))
                     .filter(Matcher::matches)
-                    .map(matcher -> matcher.group(1))
-                    .findFirst();
+                    .map(it -> it.group(1));
         }
     }
 }

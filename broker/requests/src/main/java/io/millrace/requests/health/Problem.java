@@ -97,6 +97,11 @@ public enum Problem {
                     + " records on which the filter failed are dead letters. To deliver them, run millrace dlq"
                     + " redrive."
                     + " The problem is reported for an hour, or until the expression changes."),
+    READER_PINS_DISK(
+            Severity.WARNING,
+            "The topic deletes finished messages, but keeps those that this reader has not read. Let the reader catch"
+                    + " up, or delete it if it is no longer needed. If a share group has skipped jobs, deliver them with"
+                    + " millrace queue reset-offsets, or give them up with millrace topic trim."),
     UNREADABLE_RECORD(
             Severity.WARNING,
             "Find the affected group, route, transactional id or scheduled message in the broker's log, and see"

@@ -136,7 +136,9 @@ public final class InspectionApi {
     /** Runs a health check of this broker. The report names only the topics that the caller may describe. */
     public CompletionStage<HealthReport> health(RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        return sources.health().check().thenApply(report -> report.withTopics(access.visibleTopics(context)));
+        return sources.health()
+                .check()
+                .thenApply(report -> report.restrictedTo(access.visibleTopics(context), access.visibleGroups(context)));
     }
 
     /** Returns the status of all brokers that respond, without the topics and groups that the caller may not see. */
@@ -145,8 +147,8 @@ public final class InspectionApi {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         return sources.statuses().collect().thenApply(statuses -> {
             GetClusterStatusResponse.Builder response = GetClusterStatusResponse.newBuilder();
-            statuses.forEach(status -> response.addBrokers(
-                    InspectionConversions.report(status, access.visibleTopics(context), visibleLags(context))));
+            statuses.forEach(status -> response.addBrokers(InspectionConversions.report(
+                    status, access.visibleTopics(context), access.visibleGroups(context), visibleLags(context))));
             return response.build();
         });
     }

@@ -37,8 +37,9 @@ final class InspectionConversions {
     static BrokerReport report(
             StatusExchange.BrokerStatus status,
             Predicate<String> visibleTopics,
+            Predicate<String> visibleGroups,
             Predicate<StatusExchange.GroupLag> visibleLags) {
-        HealthReport health = status.health().withTopics(visibleTopics);
+        HealthReport health = status.health().restrictedTo(visibleTopics, visibleGroups);
         BrokerReport.Builder report = BrokerReport.newBuilder();
         report.getHealthBuilder()
                 .setBrokerId(health.brokerId())

@@ -65,8 +65,9 @@ public final class ShareMeters {
 
     public void registerRetention(Supplier<Number> blockedPartitions) {
         Gauge.builder("millrace.share.retention.blocked.partitions", blockedPartitions)
-                .description("Partitions that this broker leads and that keep all their records, because a group in"
-                        + " retention.share.groups is missing or unavailable, or has not started to read them.")
+                .description("Partitions that this broker leads and that keep all their records, because a coordinator"
+                        + " is unavailable, or a group in retention.share.groups is missing or has not started to read"
+                        + " them.")
                 .register(registry);
     }
 

@@ -86,6 +86,10 @@ public final class AccessControl {
         return topic -> allows(caller, Operation.DESCRIBE, Resource.topic(topic));
     }
 
+    public Predicate<String> visibleGroups(RequestContext caller) {
+        return group -> allows(caller, Operation.DESCRIBE, Resource.group(group));
+    }
+
     /**
      * Checks that the caller may perform the operation.
      *

@@ -69,8 +69,14 @@ function TopicList({ status }) {
     <//><//>`;
 }
 
+function holders(partitions) {
+  const names = partitions.flatMap(one => one.heldBy || [])
+    .map(({ kind, name }) => `${kind.toLowerCase().replaceAll('_', ' ')} ${name || '(hidden)'}`);
+  return [...new Set(names)].join(', ');
+}
+
 function Topic({ name, tab, parameters }) {
-  const description = useLoad(() => query('describe-topic', { name }), [], 5000);
+  const description = useLoad(() => query('describe-topic', { name, includeReaders: true }), [], 5000);
   async function remove({ confirmation }) {
     if (confirmation !== name) throw new Error(`Type "${name}" to delete the topic.`);
     await change('delete-topic', { name });
@@ -92,6 +98,7 @@ function Topic({ name, tab, parameters }) {
           'Replication factor': topic.replicationFactor,
           ...topic.owner && { Owner: topic.owner },
           'Retained offsets': count(sum(partitions, one => one.highWatermark - one.logStartOffset)),
+          ...partitions.some(one => one.heldBy) && { 'Records kept for': holders(partitions) },
           [remoteUrl ? 'Local size of one copy' : 'Size of one copy']: bytes(sum(partitions, one => one.sizeBytes)),
           ...remoteUrl && {
             'Remote size': bytes(sum(partitions, one => one.remote?.sizeBytes)),

@@ -92,7 +92,7 @@ final class GroupAdmission {
                         .or(() -> checkOffsets(group, it.getCommit(), false, caller));
             }
             case END_TRANSACTION, DELETE_OFFSETS, DELETE, TYPE_NOT_SET -> Optional.empty();
-            case FETCH_OFFSETS, DESCRIBE, DESCRIBE_CLASSIC, LIST_GROUPS, LIST_PENDING, LIST_POSITIONS ->
+            case FETCH_OFFSETS, DESCRIBE, DESCRIBE_CLASSIC, LIST_GROUPS, LIST_PENDING, LIST_POSITIONS, FIND_READERS ->
                 Optional.empty();
         };
     }

@@ -49,7 +49,7 @@ public final class GroupMessages {
             case DESCRIBE -> command.getDescribe();
             case DESCRIBE_CLASSIC -> command.getDescribeClassic();
             case DELETE -> command.getDelete();
-            case LIST_GROUPS, LIST_PENDING, LIST_POSITIONS, TYPE_NOT_SET -> "";
+            case LIST_GROUPS, LIST_PENDING, LIST_POSITIONS, FIND_READERS, TYPE_NOT_SET -> "";
         };
     }
 

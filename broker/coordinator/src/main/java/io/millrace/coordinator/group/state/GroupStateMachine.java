@@ -15,6 +15,7 @@ import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.runtime.ReaderSearch;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.errors.ApiError;
 import io.millrace.errors.GroupError;
@@ -37,6 +38,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -192,8 +194,14 @@ public final class GroupStateMachine
                 readOnlyRole != ClusterRole.Kind.DEMOTED
                         || command.getConfigure().getValidateOnly();
             case HEARTBEAT, CONSUMER_HEARTBEAT, LEAVE, CLASSIC, END_TRANSACTION -> true;
-            case FETCH_OFFSETS, DESCRIBE, DESCRIBE_CLASSIC, LIST_GROUPS, LIST_PENDING, LIST_POSITIONS, TYPE_NOT_SET ->
-                true;
+            case FETCH_OFFSETS,
+                    DESCRIBE,
+                    DESCRIBE_CLASSIC,
+                    LIST_GROUPS,
+                    LIST_PENDING,
+                    LIST_POSITIONS,
+                    FIND_READERS,
+                    TYPE_NOT_SET -> true;
         };
     }
 
@@ -267,7 +275,7 @@ public final class GroupStateMachine
             case COMMIT, KAFKA_COMMIT, TRANSACTIONAL_COMMIT, FETCH_OFFSETS, DELETE_OFFSETS -> true;
             case END_TRANSACTION -> false; // never rejected, so that no transaction hangs
             case DESCRIBE, DESCRIBE_CLASSIC, DELETE -> false; // the operator's means of repair
-            case LIST_GROUPS, LIST_PENDING, LIST_POSITIONS, TYPE_NOT_SET -> false;
+            case LIST_GROUPS, LIST_PENDING, LIST_POSITIONS, FIND_READERS, TYPE_NOT_SET -> false;
         };
         return table.group(group)
                 .filter(known -> needsIntactGroup && known.isDamaged())
@@ -298,6 +306,7 @@ public final class GroupStateMachine
             case LIST_GROUPS -> list(command);
             case LIST_PENDING -> transactions.listPending();
             case LIST_POSITIONS -> positions(CommonMessages.decode(command.getListPositions()));
+            case FIND_READERS -> findReaders(new ReaderSearch(command.getFindReaders()));
             case TYPE_NOT_SET -> rejected(GroupMessages.UNKNOWN_COMMAND);
         };
     }
@@ -524,6 +533,17 @@ public final class GroupStateMachine
             }
         }
         return GroupReply.newBuilder().setPositionsListed(listed).build();
+    }
+
+    private GroupReply findReaders(ReaderSearch search) {
+        for (ConsumerGroup group : table.groups().values()) {
+            Set<Long> subscribed = subscribedTopics(group).orElse(Set.of()).stream()
+                    .flatMap(name -> topics.named(name).stream())
+                    .map(TopicsSnapshot.Topic::id)
+                    .collect(Collectors.toSet());
+            GroupReaders.add(group, table.transactions(group.name()), subscribed, search);
+        }
+        return GroupReply.newBuilder().setReaders(search.result()).build();
     }
 
     private boolean consumes(ConsumerGroup group, PartitionKey partition) {

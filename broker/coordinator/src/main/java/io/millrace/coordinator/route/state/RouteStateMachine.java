@@ -4,6 +4,7 @@ import static io.millrace.coordinator.runtime.InvariantViolation.check;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.ReaderPosition;
 import io.millrace.coordinator.format.RouteCommand;
 import io.millrace.coordinator.format.RouteReply;
 import io.millrace.coordinator.format.StoredRouteRecord;
@@ -15,6 +16,7 @@ import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.runtime.ReaderSearch;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.coordinator.runtime.StateKind;
 import io.millrace.errors.ApiError;
@@ -196,8 +198,25 @@ public final class RouteStateMachine
             case TAKE_OVER ->
                 withRoute(command, route -> takeOver(route, CommonMessages.decode(command.getTakeOver())));
             case DELETE -> withRoute(command, this::delete);
+            case FIND_READERS -> findReaders(new ReaderSearch(command.getFindReaders()));
             case TYPE_NOT_SET -> rejected(CommonMessages.UNKNOWN_COMMAND);
         };
+    }
+
+    /** A failed route never reads again. A partition without a task will be read from its start. */
+    private RouteReply findReaders(ReaderSearch search) {
+        for (RouteState route : routes.values()) {
+            if (!route.hasFailed()) {
+                search.add(
+                        ReaderSearch.reader(ReaderPosition.Kind.ROUTE, route.name)
+                                .setTarget(route.definition.getTarget()),
+                        route.definition.getSourceId(),
+                        (partition, logStart) -> Optional.ofNullable(route.tasks.get(partition.partition()))
+                                .map(Task::position)
+                                .orElse(logStart));
+            }
+        }
+        return RouteReply.newBuilder().setReaders(search.result()).build();
     }
 
     private RouteReply withRoute(RouteCommand command, Function<RouteState, RouteReply> action) {

@@ -17,6 +17,7 @@ import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.runtime.ReaderSearch;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.coordinator.share.lane.OffsetRuns;
 import io.millrace.coordinator.share.lease.WaitingRequests;
@@ -214,6 +215,7 @@ public final class ShareStateMachine
             case LIST_GROUPS -> list(command);
             case TRACE_MESSAGE -> trace(command.getTraceMessage());
             case FIND_FINISHED -> findFinished(command.getFindFinished());
+            case FIND_READERS -> findReaders(new ReaderSearch(command.getFindReaders()));
             case LIST_MESSAGES -> decide(command, group -> group.inspector().list(command.getListMessages()));
             case RESOLVE_DEAD_LETTERS ->
                 decide(command, group -> group.resolveDeadLetters(command.getResolveDeadLetters(), isDeleted));
@@ -366,6 +368,11 @@ public final class ShareStateMachine
             }
         }
         return reply().setFinished(finished).build();
+    }
+
+    private ShareReply findReaders(ReaderSearch search) {
+        groups.values().forEach(group -> ShareReaders.add(group.state, search));
+        return reply().setReaders(search.result()).build();
     }
 
     /** Creates the group if the command allows that, and then runs the action on it. */
