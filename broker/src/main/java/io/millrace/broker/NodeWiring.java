@@ -16,6 +16,7 @@ import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.coordinator.runtime.CoordinatorMemory;
@@ -345,6 +346,7 @@ final class NodeWiring {
                 settings.log(),
                 caches,
                 producerMemory,
+                () -> metadata.current().featureLevel() >= FeatureRange.RELEASE_5_LEVEL,
                 router,
                 resources.listeners.peers(),
                 new ElectionLimiter(),

@@ -13,6 +13,7 @@ import io.millrace.raft.runtime.ElectionLimiter;
 import io.millrace.raft.runtime.RaftContext;
 import io.millrace.raft.runtime.ReassignmentThrottle;
 import io.millrace.raft.transport.PeerTransport;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
@@ -20,6 +21,7 @@ import java.util.function.LongSupplier;
  *
  * @param ledPartitions the partitions that this broker leads, with their load
  * @param producerMemory the memory of the producer state of all replicas
+ * @param keepsInternalProducers whether the feature level allows time entries that do not expire internal producers
  */
 public record ReplicaContext(
         Disk disk,
@@ -29,6 +31,7 @@ public record ReplicaContext(
         LogSettings log,
         CacheBudget caches,
         ProducerMemory producerMemory,
+        BooleanSupplier keepsInternalProducers,
         PeerRouter peers,
         PeerTransport connections,
         ElectionLimiter electionLimiter,
@@ -46,6 +49,7 @@ public record ReplicaContext(
                 settings,
                 caches,
                 producerMemory,
+                keepsInternalProducers,
                 peers,
                 connections,
                 electionLimiter,

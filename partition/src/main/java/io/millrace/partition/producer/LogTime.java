@@ -6,15 +6,22 @@ package io.millrace.partition.producer;
  * <p>The on-disk format is big endian:
  *
  * <pre>
- * version, 1 byte: 1 │ milliseconds, 8 │ expire before, 8
+ * version, 1 byte: 1 or 2 │ milliseconds, 8 │ expire before, 8
  * </pre>
  *
  * @param millis the leader's time in epoch milliseconds
  * @param expireBefore producers whose latest batch is older than this time are expired
+ * @param keepsInternal whether the latest internal producers are exempt. That is version 2, from feature level 7.
  */
-public record LogTime(long millis, long expireBefore) {
+public record LogTime(long millis, long expireBefore, boolean keepsInternal) {
     private static final int VERSION = 1;
+    private static final int VERSION_KEEPS_INTERNAL = 2;
     private static final int SIZE = 1 + 2 * 8;
+
+    /** Creates an entry of version 1. */
+    public LogTime(long millis, long expireBefore) {
+        this(millis, expireBefore, false);
+    }
 
     /** Returns whether a time is so much earlier than the previous one that the clocks must have been corrected. */
     public static boolean isCorrection(long millis, long previousMillis) {
@@ -23,7 +30,7 @@ public record LogTime(long millis, long expireBefore) {
 
     public byte[] toBytes() {
         ByteWriter to = new ByteWriter(SIZE);
-        to.put(VERSION, 1);
+        to.put(keepsInternal ? VERSION_KEEPS_INTERNAL : VERSION, 1);
         to.put(millis, 8);
         to.put(expireBefore, 8);
         return to.bytes();
@@ -32,8 +39,8 @@ public record LogTime(long millis, long expireBefore) {
     /** @throws IllegalArgumentException if the bytes were not produced by {@link #toBytes} */
     public static LogTime fromBytes(byte[] bytes) {
         ByteReader from = new ByteReader("log time entry", bytes);
-        from.requireVersion(VERSION);
-        LogTime time = new LogTime(from.get(8), from.get(8));
+        int version = from.requireVersion(VERSION, VERSION_KEEPS_INTERNAL);
+        LogTime time = new LogTime(from.get(8), from.get(8), version == VERSION_KEEPS_INTERNAL);
         from.requireEnd();
         return time;
     }

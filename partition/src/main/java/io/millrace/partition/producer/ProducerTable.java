@@ -8,11 +8,13 @@ import java.util.HashMap;
 import java.util.LinkedList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,6 +50,12 @@ public final class ProducerTable {
      * admitted producer need no admission of their own.
      */
     public static final int PRODUCER_BYTES = 160;
+
+    /**
+     * How many of the latest internal producers never expire. A coordinator retries a write for as long as it takes, and
+     * does not report when it has finished with an id. Replicas must agree on this number, so it must never change.
+     */
+    static final int INTERNAL_PRODUCERS_KEPT = 256;
 
     /** The heap of a {@link TrackedProducer}, its slots in the two lists, and the header of its history. */
     private static final int FIXED_BYTES = 84;
@@ -259,8 +267,21 @@ public final class ProducerTable {
         marks = List.copyOf(after);
         Mark first = marks.get(0);
         if (first.millis() <= time.expireBefore()) {
-            removeAll(index, tracked -> tracked.ordinal() < first.ordinal() && !inTransaction.test(tracked.id()));
+            Set<Long> kept = time.keepsInternal() ? latestInternalIds() : Set.of();
+            removeAll(
+                    index,
+                    tracked -> tracked.ordinal() < first.ordinal()
+                            && !kept.contains(tracked.id())
+                            && !inTransaction.test(tracked.id()));
         }
+    }
+
+    private Set<Long> latestInternalIds() {
+        return byOrdinal.reversed().stream()
+                .map(TrackedProducer::id)
+                .filter(Idempotence::isInternal)
+                .limit(INTERNAL_PRODUCERS_KEPT)
+                .collect(Collectors.toSet());
     }
 
     /** Returns the latest log time, or {@link Long#MIN_VALUE} if there is none. */

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.millrace.protocol.Idempotence;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -62,7 +63,18 @@ class InternalProducerStateTest {
     }
 
     @Test
-    void idleInternalProducerExpires() {
+    void onlyTheLatestInternalProducersOutlastTheExpiry() {
+        ProducerTable table = new ProducerTable();
+        append(table, LongStream.rangeClosed(0, ProducerTable.INTERNAL_PRODUCERS_KEPT).map(i -> INTERNAL + i).toArray());
+        append(table, 1);
+        table.onLogTime(2, new LogTime(100, 0, true));
+        table.onLogTime(3, LogTime.fromBytes(new LogTime(200, 100, true).toBytes()));
+
+        assertThat(table.entries()).hasSize(ProducerTable.INTERNAL_PRODUCERS_KEPT).doesNotContainKeys(INTERNAL, 1L);
+    }
+
+    @Test
+    void idleInternalProducerExpiresBelowFeatureLevelSeven() {
         ProducerTable table = new ProducerTable(4);
         append(table, INTERNAL);
         table.onLogTime(2, new LogTime(100, 0));

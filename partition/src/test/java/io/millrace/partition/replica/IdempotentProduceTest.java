@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.millrace.protocol.Idempotence;
 import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.producer.SequenceVerdict.UnknownProducer;
 import io.millrace.partition.replica.api.LeaderObserved;
@@ -262,6 +263,22 @@ class IdempotentProduceTest {
             assertWritten(group.produceAs(ref(leader), 8, 0, 3, "f"), 5);
             assertThat(((SequenceRejected) group.produceAs(ref(leader), 7, 0, 2, "g")).verdict())
                     .isEqualTo(SequenceVerdict.UnknownProducer.UNKNOWN_PRODUCER);
+        }
+    }
+
+    @Test
+    void retryOfAnInternalWriteIsADuplicateLongAfterTheProducerExpiry() {
+        try (ReplicaGroup group = group(1)) {
+            LeaderObserved leader = group.awaitLeader(0);
+            long internal = Idempotence.INTERNAL_PRODUCER_ID_MIN;
+            assertWritten(group.produceAs(ref(leader), internal, 0, 0, "routed"), 0);
+            for (int day = 0; day < 3; day++) {
+                group.wallClockMillis.addAndGet(2 * PartitionSettings.DEFAULT_PRODUCER_EXPIRY_MILLIS);
+                assertWritten(group.produceAs(ref(leader), 10 + day, 0, 0, "other"), 1 + day);
+            }
+
+            var _ = group.produceAs(ref(leader), internal, 0, 0, "routed");
+            assertWritten(group.produceAs(ref(leader), 20, 0, 0, "last"), 4);
         }
     }
 

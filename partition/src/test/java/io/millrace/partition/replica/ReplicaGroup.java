@@ -263,6 +263,7 @@ public final class ReplicaGroup implements AutoCloseable {
                 logSettings,
                 new CacheBudget(new CacheBudget.Limits(1 << 20, 1 << 20)),
                 producerMemory(broker),
+                () -> true,
                 new Network(broker),
                 PeerTransport.NONE,
                 new ElectionLimiter(),

@@ -23,6 +23,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
@@ -48,6 +49,7 @@ public final class WriteAdmission {
     private boolean digestStarted;
 
     private final LongSupplier producerExpiryMillis;
+    private final BooleanSupplier keepsInternalProducers;
     private boolean numbered;
     private Set<StateGrowth> refused = Set.of();
     /** The last log time that this leader proposed. It may not be in the log yet. */
@@ -58,6 +60,7 @@ public final class WriteAdmission {
      *
      * @param dedup the deduplication window; without one, no digests are produced
      * @param producerExpiryMillis the minimum time that producer state is retained; read on every use
+     * @param keepsInternalProducers see {@link LogTime#keepsInternal}
      * @param producerState the producer state; read only once it is fully loaded
      * @param isInternal whether the topic is internal. Its writes are never refused for lack of memory, because those
      *     of a coordinator form a chain, in which a queued write must not fail alone.
@@ -65,6 +68,7 @@ public final class WriteAdmission {
     public WriteAdmission(
             Optional<DedupBounds> dedup,
             LongSupplier producerExpiryMillis,
+            BooleanSupplier keepsInternalProducers,
             Supplier<ProducerState> producerState,
             LongSupplier wallClockMillis,
             ProducerMemory.Account memory,
@@ -72,6 +76,7 @@ public final class WriteAdmission {
         this.memory = memory;
         this.isInternal = isInternal;
         this.producerExpiryMillis = producerExpiryMillis;
+        this.keepsInternalProducers = keepsInternalProducers;
         this.byContent = dedup.isPresent();
         this.idHeader = dedup.flatMap(DedupBounds::header);
         this.producerState = producerState;
@@ -186,7 +191,7 @@ public final class WriteAdmission {
             return Optional.empty();
         }
         lastProposedTimeMillis = now;
-        return Optional.of(new LogTime(now, now - expiry));
+        return Optional.of(new LogTime(now, now - expiry, keepsInternalProducers.getAsBoolean()));
     }
 
     /** Forgets the last proposed log time, which may never have reached the log. */
