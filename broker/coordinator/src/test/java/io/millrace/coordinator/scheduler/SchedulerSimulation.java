@@ -309,6 +309,7 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
                         .as("unchecked")
                         .isGreaterThanOrEqualTo(SchedulerStateMachine.CHECKS_MAX)
                         .isIn(endedChecks.getOrDefault(entry.getId(), Set.of()));
+                assertThat(endedChecks.get(entry.getId())).as("unchecked").contains(1, 2, 3, 4);
             }
             if (message.half) {
                 assertThat(message.commitSent || needsDeadLetter(entry))

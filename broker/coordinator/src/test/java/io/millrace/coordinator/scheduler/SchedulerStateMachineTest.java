@@ -185,8 +185,8 @@ class SchedulerStateMachineTest implements SchedulerClock {
             assertThat(status(on(TOPIC).setTakeChecks("other").build())).isEmpty();
             assertThat(status(on(TOPIC).setTakeChecks("g").build())).containsExactly(MessageStatus.PREPARED);
             assertThat(status(on(TOPIC).setTakeChecks("g").build())).isEmpty();
+            handle(take(TOPIC, 0, Map.of(1L, check + 1)));
         }
-        handle(take(TOPIC, 0, Map.of(1L, 5)));
         assertThat(status(on(TOPIC).setCommit(1).build())).containsExactly(MessageStatus.UNDECIDED);
     }
 
@@ -196,12 +196,24 @@ class SchedulerStateMachineTest implements SchedulerClock {
         for (int check = 1; check <= 8; check++) {
             advance(3_600_000);
             assertThat(takeOne()).map(IndexEntry::getChecks).containsExactly(check);
-            handle(take(TOPIC, 0, Map.of(1L, check - 1)));
+            handle(take(TOPIC, 0, Map.of(1L, check < SchedulerStateMachine.CHECKS_MAX ? check : check - 1)));
             handle(take(TOPIC, 0, Map.of(1L, check)).toBuilder()
                     .setTakeChecks("other")
                     .build());
         }
         assertThat(status(on(TOPIC).setCommit(1).build())).containsExactly(MessageStatus.DELIVERING);
+    }
+
+    @Test
+    void checkThatNoProducerFinishesIsRepeatedAndNotCounted() {
+        handle(request(0, 100, HALF, 0));
+        for (int check = 1; check < SchedulerStateMachine.CHECKS_MAX; check++) {
+            for (int attempt = 0; attempt < 3; attempt++) {
+                advance(3_600_000);
+                assertThat(takeOne()).map(IndexEntry::getChecks).containsExactly(check);
+            }
+            handle(take(TOPIC, 0, Map.of(1L, check)));
+        }
     }
 
     @Test

@@ -36,7 +36,7 @@ import org.slf4j.LoggerFactory;
 /**
  * The implementation of {@link HalfMessageProducer}. Thread-safe.
  *
- * <p>The broker counts each check that a poll takes. The producer therefore takes one at a time, and runs it at once.
+ * <p>A check that a poll has taken is hidden for its interval, so the producer takes one at a time and runs it at once.
  * When none is due, it waits with a poll that takes nothing. Closing can abandon that poll, and it needs no thread.
  */
 final class DefaultHalfMessageProducer implements HalfMessageProducer {

@@ -403,15 +403,21 @@ public final class SchedulerStateMachine
                 0);
     }
 
-    /** The interval doubles, so that few checks outlast an outage of the checker's database. */
+    /**
+     * The interval doubles, so that few checks outlast an outage of the checker's database. A check without a report
+     * may never have reached a checker, so it is repeated. The last one gets a new number, which makes it the only one
+     * that can cause a dead letter.
+     */
     private IndexEntry startCheck(IndexEntry entry) {
-        int check = entry.getChecks() + 1;
+        boolean repeats = entry.getAwaitsReport() && entry.getChecks() < CHECKS_MAX;
+        int check = entry.getChecks() + (repeats ? 0 : 1);
         long intervalMillis = (long) entry.getCheckIntervalMillis() << (Math.min(check, CHECKS_MAX) - 1);
         long waitMillis = check < CHECKS_MAX ? intervalMillis : Math.max(intervalMillis, LAST_CHECK_MILLIS_MIN);
         return replace(
                 entry,
                 entry.toBuilder()
                         .setChecks(check)
+                        .setAwaitsReport(true)
                         .setDueMillis(clock.lowerMillis() + waitMillis)
                         .build());
     }
@@ -421,8 +427,12 @@ public final class SchedulerStateMachine
         table.find(producers.topicId(), id)
                 .filter(entry -> entry.getStatus() == MessageStatus.PREPARED)
                 .filter(entry -> entry.getProducerGroup().equals(producers.group()))
-                .filter(entry -> check >= CHECKS_MAX && check == entry.getChecks())
-                .ifPresent(entry -> replace(entry, queued(entry, MessageStatus.UNDECIDED, clock.lowerMillis())));
+                .filter(entry -> check == entry.getChecks() && (check >= CHECKS_MAX || entry.getAwaitsReport()))
+                .ifPresent(entry -> replace(
+                        entry,
+                        check >= CHECKS_MAX
+                                ? queued(entry, MessageStatus.UNDECIDED, clock.lowerMillis())
+                                : entry.toBuilder().clearAwaitsReport().build()));
     }
 
     // Standby clusters.
