@@ -685,7 +685,7 @@ public final class EventBus implements AutoCloseable {
 
         /**
          * Sets how long after a topic's latest subscription an event waits for a handler of its type. A waiting event
-         * occupies a worker. Afterwards, an event without a handler is retried and becomes a dead letter.
+         * uses no retry. Afterwards, an event without a handler is retried and becomes a dead letter.
          *
          * @param grace the duration, or zero for no wait; the default is 30 seconds
          * @return this builder

@@ -11,7 +11,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -21,6 +20,7 @@ import org.slf4j.LoggerFactory;
 final class EventDispatcher implements MessageHandler {
     private static final Logger LOG = LoggerFactory.getLogger(EventDispatcher.class);
     private static final int LOGGED_NAMES_MAX = 100;
+    private static final Duration GRACE_RETRY_DELAY = Duration.ofMillis(500);
 
     record Binding<T>(Deserializer<? extends T> deserializer, EventHandler<Envelope<T>> handler) {}
 
@@ -66,20 +66,18 @@ final class EventDispatcher implements MessageHandler {
     /** Declares the bindings complete. Events without one are then acknowledged, including those that are waiting. */
     synchronized void ignoreUnknownTypes() {
         ignoresUnknownTypes = true;
-        notifyAll();
     }
 
     /** Sets how long from now events may wait for a handler. */
     synchronized void setGrace(Duration grace) {
         graceEndNanos = System.nanoTime() + grace.toNanos();
-        notifyAll();
     }
 
     @Override
     public void handle(QueueMessage message) throws Exception {
         Binding<?> binding;
         try {
-            binding = awaitBinding(EventCodec.name(message.record()));
+            binding = bindingFor(message);
         } catch (SerializationException e) {
             reject(message, e);
             return;
@@ -90,19 +88,20 @@ final class EventDispatcher implements MessageHandler {
     }
 
     /**
-     * Returns the binding for an event, or null if the event is ignored.
+     * Returns the binding for an event, or null if the event is ignored or was postponed.
      *
      * @throws SerializationException if the name is ambiguous
-     * @throws IllegalStateException if the grace period ends without a binding
+     * @throws IllegalStateException if the grace period has ended without a binding
      */
-    private synchronized @Nullable Binding<?> awaitBinding(EventName name) throws InterruptedException {
+    private synchronized @Nullable Binding<?> bindingFor(QueueMessage message) {
+        EventName name = EventCodec.name(message.record());
         Binding<?> binding = find(name);
-        while (binding == null && !ignoresUnknownTypes && graceEndNanos - System.nanoTime() > 0) {
-            TimeUnit.NANOSECONDS.timedWait(this, graceEndNanos - System.nanoTime());
-            binding = find(name);
-        }
         if (binding != null) {
             return binding;
+        } else if (!ignoresUnknownTypes && graceEndNanos - System.nanoTime() > 0) {
+            // The event waits in the group, so that it occupies no worker, and another instance can take it.
+            var _ = message.postpone(GRACE_RETRY_DELAY);
+            return null;
         }
         warnOfSimilarNames(name);
         if (ignoresUnknownTypes) {

@@ -44,6 +44,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -161,6 +162,19 @@ class EventBusTest {
                     .hasMessageContaining("'EventBusTest.Paid' already has a handler");
             bus.subscribe(name, Placed.class, handled::add).join();
             assertThat(List.of(handled.take(), handled.take())).containsExactly(new Placed("a", 1), PAID);
+        }
+    }
+
+    @Test
+    void eventsThatWaitForAHandlerDoNotHoldUpOtherAggregates() throws Exception {
+        try (EventBus bus = builder()
+                .subscribeGrace(Duration.ofHours(1))
+                .queueSettings(QueueSettings.DEFAULT.withWorkers(1))
+                .build()) {
+            bus.publishBatch(List.of(new Placed("b", 1), new Placed("c", 1), PAID)).join();
+            bus.subscribe(name, Paid.class, handled::add).join();
+
+            assertThat(handled.poll(30, TimeUnit.SECONDS)).isEqualTo(PAID);
         }
     }
 
@@ -515,22 +529,6 @@ class EventBusTest {
             assertThat(client.scheduler().cancel(later.id())).isEqualTo(ScheduledMessage.State.CANCELLED);
             assertThat(bus.publish(PAID).offset()).isOne();
             assertThat(bus.stats().published()).isEqualTo(3);
-        }
-    }
-
-    @Test
-    void closingTheClientEndsTheWaitForAHandler() throws Exception {
-        MillraceClient own = cluster.client();
-        try (EventBus bus = EventBus.builder(own, name)
-                .route(OrderEvent.class, name, OrderEvent::order)
-                .subscribeGrace(Duration.ofHours(1))
-                .build()) {
-            bus.publishBatch(List.of(new Placed("b", 1), PAID)).join();
-            bus.subscribe(name, Paid.class, handled::add).join();
-            handled.take(); // The earlier event has reached a worker too.
-
-            own.close();
-            assertThat(bus.stats().unhandled()).isEqualTo(1);
         }
     }
 
