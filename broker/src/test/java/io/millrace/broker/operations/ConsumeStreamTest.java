@@ -246,6 +246,18 @@ class ConsumeStreamTest extends SingleBrokerTestBase {
     }
 
     @Test
+    void memberWithAnotherFilterCannotJoin() throws Exception {
+        String topic = newTopic(2);
+        write(topic, 0, "20");
+        Client first = new Client().subscribe(to(topic).setFilter("json > 10"));
+        assertThat(values(first.batch())).containsExactly("20");
+
+        assertInvalid(new Client().subscribe(to(topic).setFilter("json <= 10")), "filter");
+        assertInvalid(new Client().subscribe(to(topic)), "filter");
+        first.leave();
+    }
+
+    @Test
     void streamEndsAtARecordThatItsFilterCannotEvaluate() throws Exception {
         String topic = newTopic(1);
         write(topic, 0, "20", "1", "\"30\"", "40");

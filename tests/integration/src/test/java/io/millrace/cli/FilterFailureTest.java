@@ -12,6 +12,7 @@ import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.FetchOptions;
+import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.queue.DeadLetter;
@@ -221,6 +222,26 @@ class FilterFailureTest {
         assertThat(CLIENT.routes().describe("route"))
                 .returns(3L, it -> it.filterFailures())
                 .returns(0L, it -> it.rejectedRecords());
+    }
+
+    @Test
+    void memberWithAnotherFilterJoinsOnlyAfterTheOthersHaveLeft() {
+        CLIENT.admin().createTopic("shared", 2, 1);
+        ConsumerSettings group = ConsumerSettings.DEFAULT.withGroup(GroupSettings.of("shared"));
+        try (Producer producer = CLIENT.newProducer();
+                Consumer next = CLIENT.newConsumer(group.withFilter("key == 'new'"))) {
+            try (Consumer old = CLIENT.newConsumer(group.withFilter("key == 'old'"))) {
+                old.subscribe("shared");
+                producer.sendSync(record("shared", "old", ""));
+                assertThat(old.poll(WAIT)).hasSize(1);
+
+                next.subscribe("shared");
+                assertThat(next.poll(Duration.ofMillis(500))).isEmpty();
+                assertThat(CLIENT.admin().describeGroup("shared").members()).hasSize(1);
+            }
+            producer.sendSync(record("shared", "new", ""));
+            assertThat(next.poll(WAIT)).map(FilterFailureTest::keyOf).containsExactly("new");
+        }
     }
 
     private static List<String> receive(QueueConsumer queue, int count) {

@@ -61,6 +61,7 @@ record ConsumeOptions(
         MemberSubscription subscription = MemberSubscription.newBuilder()
                 .addAllTopics(request.getTopicsList())
                 .setPattern(request.getPattern())
+                .setFilter(request.getFilter())
                 .setSessionTimeoutMillis(request.getSessionTimeoutMillis())
                 .setRebalanceTimeoutMillis(timeoutMillis + REBALANCE_MARGIN_MILLIS)
                 .build();

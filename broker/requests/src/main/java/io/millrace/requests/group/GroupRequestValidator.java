@@ -49,7 +49,8 @@ public final class GroupRequestValidator {
                         86_400_000),
                 requested.getPattern().isEmpty()
                         ? Optional.empty()
-                        : Optional.of(GroupConversions.subscriber(context)));
+                        : Optional.of(GroupConversions.subscriber(context)),
+                requested.hasFilter() ? MemberSettings.hashOf(requested.getFilter()) : 0);
     }
 
     /** Returns the names that a topic can have. As in Kafka, a subscription to any other name is not an error. */

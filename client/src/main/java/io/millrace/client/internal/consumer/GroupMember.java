@@ -93,6 +93,7 @@ final class GroupMember {
 
     GroupMember(
             GroupSettings settings,
+            String filter,
             ClientSettings clientSettings,
             RetryingCaller caller,
             Timers timers,
@@ -100,7 +101,7 @@ final class GroupMember {
             Runnable onChange) {
         this.settings = settings;
         this.clientSettings = clientSettings;
-        this.requests = new GroupRequests(settings, clientSettings, caller, timers, random);
+        this.requests = new GroupRequests(settings, filter, clientSettings, caller, timers, random);
         this.timers = timers;
         this.random = random;
         this.onChange = onChange;
@@ -412,6 +413,10 @@ final class GroupMember {
                 LOG.warn("Joining group {} again: {}", settings.groupId(), error.getMessage());
                 loseMembership();
                 join();
+            } else if (error.errorCode() == ErrorCode.INVALID_REQUEST
+                    && "filter".equals(error.metadata().get("field"))) {
+                // A rolling restart that changes the filter replaces the other members soon.
+                retries.warn("Waiting to join group {}: {}", settings.groupId(), error.getMessage());
             } else if (!subscriptions.handleRejection(subscription, error)
                     && (!RetryRules.isOutage(error) || error.errorCode() == ErrorCode.CLOSED)) {
                 loseMembership();

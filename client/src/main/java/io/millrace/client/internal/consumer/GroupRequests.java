@@ -63,6 +63,7 @@ final class GroupRequests {
     }
 
     private final GroupSettings settings;
+    private final String filter;
     private final ClientSettings clientSettings;
     private final RetryingCaller caller;
     private final Timers timers;
@@ -70,11 +71,13 @@ final class GroupRequests {
 
     GroupRequests(
             GroupSettings settings,
+            String filter,
             ClientSettings clientSettings,
             RetryingCaller caller,
             Timers timers,
             RandomGenerator random) {
         this.settings = settings;
+        this.filter = filter;
         this.clientSettings = clientSettings;
         this.caller = caller;
         this.timers = timers;
@@ -101,6 +104,7 @@ final class GroupRequests {
                     .setInstanceId(settings.instanceId())
                     .setRack(settings.rack().isEmpty() ? clientSettings.rack() : settings.rack())
                     .setAssignor(settings.assignor())
+                    .setFilter(filter)
                     .setSessionTimeoutMillis((int) settings.sessionTimeout().toMillis())
                     .setRebalanceTimeoutMillis((int) settings.maxPollInterval().toMillis()));
         }

@@ -236,7 +236,7 @@ final class GroupMembership {
             Optional<StoredKafkaConsumer> kafkaConsumer,
             Optional<StoredClient> nativeClient,
             DecisionBuilder decision) {
-        Optional<ApiError> problem = validate(membership, membership);
+        Optional<ApiError> problem = validate(membership, membership).or(() -> checkFilter(name, membership));
         if (problem.isPresent()) {
             return problem;
         }
@@ -269,6 +269,17 @@ final class GroupMembership {
             updateTargets(group, decision);
         }
         return Optional.empty();
+    }
+
+    private Optional<ApiError> checkFilter(String group, MemberSettings joining) {
+        return table.group(group).stream()
+                .flatMap(known -> known.members().values().stream())
+                .filter(member -> !member.temporarilyLeft() && member.settings().hasFilterConflictWith(joining))
+                .findAny()
+                .map(member -> new RequestError.InvalidRequest(
+                        "filter",
+                        "the members of group '" + group + "' have another filter, and would skip the records that"
+                                + " this one selects; stop them first, or use another group"));
     }
 
     Optional<Map.Entry<String, Member>> instance(String group, String instanceId) {

@@ -16,6 +16,7 @@ import java.util.TreeSet;
  * @param pattern an RE2 expression; topics whose whole name matches are subscribed as well
  * @param assignor the name of the preferred assignor, or empty for no preference
  * @param subscriber if present, the pattern matches only the topics that this client may read
+ * @param filterHash the result of {@link #hashOf} for the member's filter, or 0 if that is unknown
  */
 public record MemberSettings(
         SortedSet<String> topics,
@@ -25,7 +26,8 @@ public record MemberSettings(
         String assignor,
         long sessionTimeoutMillis,
         long rebalanceTimeoutMillis,
-        Optional<Subscriber> subscriber) {
+        Optional<Subscriber> subscriber,
+        long filterHash) {
 
     private static final int TOPIC_BYTES = 40;
 
@@ -55,6 +57,17 @@ public record MemberSettings(
         topics = Collections.unmodifiableSortedSet(new TreeSet<>(topics));
     }
 
+    /** Creates the settings of a member whose filter is unknown. */
+    public MemberSettings(SortedSet<String> topics, String pattern, String instanceId, String rack, String assignor,
+            long sessionTimeoutMillis, long rebalanceTimeoutMillis, Optional<Subscriber> subscriber) {
+        this(topics, pattern, instanceId, rack, assignor, sessionTimeoutMillis, rebalanceTimeoutMillis, subscriber, 0);
+    }
+
+    /** Returns a hash that is not 0. It is stored, so the function must never change. */
+    public static long hashOf(String filter) {
+        return 1L << 32 | Integer.toUnsignedLong(filter.hashCode());
+    }
+
     static MemberSettings of(StoredMember stored) {
         return new MemberSettings(
                 new TreeSet<>(stored.getTopicsList()),
@@ -64,7 +77,8 @@ public record MemberSettings(
                 stored.getAssignor(),
                 stored.getSessionTimeoutMillis(),
                 stored.getRebalanceTimeoutMillis(),
-                stored.hasSubscriber() ? Optional.of(Subscriber.of(stored.getSubscriber())) : Optional.empty());
+                stored.hasSubscriber() ? Optional.of(Subscriber.of(stored.getSubscriber())) : Optional.empty(),
+                stored.getFilterHash());
     }
 
     /** Returns the settings that a heartbeat asks for, or empty if it keeps the current ones. */
@@ -79,6 +93,7 @@ public record MemberSettings(
                 .setInstanceId(instanceId)
                 .setRack(rack)
                 .setAssignor(assignor)
+                .setFilterHash(filterHash)
                 .setSessionTimeoutMillis(sessionTimeoutMillis)
                 .setRebalanceTimeoutMillis(rebalanceTimeoutMillis);
         subscriber.map(Subscriber::toStored).ifPresent(stored::setSubscriber);
@@ -98,7 +113,16 @@ public record MemberSettings(
                 assignor,
                 Math.max(sessionTimeoutMillis, before.sessionTimeoutMillis),
                 Math.max(rebalanceTimeoutMillis, before.rebalanceTimeoutMillis),
-                subscriber);
+                subscriber,
+                filterHash);
+    }
+
+    /** Returns whether one of the two members could commit past records that only the other one wants. */
+    boolean hasFilterConflictWith(MemberSettings other) {
+        return filterHash != 0
+                && other.filterHash != 0
+                && filterHash != other.filterHash
+                && (!pattern.isEmpty() || !other.pattern.isEmpty() || !Collections.disjoint(topics, other.topics));
     }
 
     boolean isStatic() {
