@@ -165,7 +165,8 @@ public final class ProducerTable {
     }
 
     /** Returns a producer's state, including proposed batches. */
-    @Nullable ProducerStateEntry latestOf(long producerId) {
+    @Nullable
+    ProducerStateEntry latestOf(long producerId) {
         ProducerStateEntry proposedState = proposed.get(producerId);
         return proposedState != null ? proposedState : find(producerId);
     }

@@ -65,12 +65,18 @@ class InternalProducerStateTest {
     @Test
     void onlyTheLatestInternalProducersOutlastTheExpiry() {
         ProducerTable table = new ProducerTable();
-        append(table, LongStream.rangeClosed(0, ProducerTable.INTERNAL_PRODUCERS_KEPT).map(i -> INTERNAL + i).toArray());
+        append(
+                table,
+                LongStream.rangeClosed(0, ProducerTable.INTERNAL_PRODUCERS_KEPT)
+                        .map(i -> INTERNAL + i)
+                        .toArray());
         append(table, 1);
         table.onLogTime(2, new LogTime(100, 0, true));
         table.onLogTime(3, LogTime.fromBytes(new LogTime(200, 100, true).toBytes()));
 
-        assertThat(table.entries()).hasSize(ProducerTable.INTERNAL_PRODUCERS_KEPT).doesNotContainKeys(INTERNAL, 1L);
+        assertThat(table.entries())
+                .hasSize(ProducerTable.INTERNAL_PRODUCERS_KEPT)
+                .doesNotContainKeys(INTERNAL, 1L);
     }
 
     @Test

@@ -171,7 +171,8 @@ class EventBusTest {
                 .subscribeGrace(Duration.ofHours(1))
                 .queueSettings(QueueSettings.DEFAULT.withWorkers(1))
                 .build()) {
-            bus.publishBatch(List.of(new Placed("b", 1), new Placed("c", 1), PAID)).join();
+            bus.publishBatch(List.of(new Placed("b", 1), new Placed("c", 1), PAID))
+                    .join();
             bus.subscribe(name, Paid.class, handled::add).join();
 
             assertThat(handled.poll(30, TimeUnit.SECONDS)).isEqualTo(PAID);

@@ -47,9 +47,7 @@ public final class GroupRequestValidator {
                         requested.getRebalanceTimeoutMillis(),
                         REBALANCE_TIMEOUT_MILLIS_DEFAULT,
                         86_400_000),
-                requested.getPattern().isEmpty()
-                        ? Optional.empty()
-                        : Optional.of(GroupConversions.subscriber(context)),
+                requested.getPattern().isEmpty() ? Optional.empty() : Optional.of(GroupConversions.subscriber(context)),
                 requested.hasFilter() ? MemberSettings.hashOf(requested.getFilter()) : 0);
     }
 

@@ -108,7 +108,14 @@ public final class DefaultConsumer implements Consumer {
         this.coordinator = groupSettings == null
                 ? null
                 : new ConsumerCoordinator(
-                        new GroupMember(groupSettings, settings.filter(), clientSettings, caller, timers, random, signal::raise),
+                        new GroupMember(
+                                groupSettings,
+                                settings.filter(),
+                                clientSettings,
+                                caller,
+                                timers,
+                                random,
+                                signal::raise),
                         settings.autoOffsetReset(),
                         offsetTracker,
                         timers,

@@ -58,8 +58,15 @@ public record MemberSettings(
     }
 
     /** Creates the settings of a member whose filter is unknown. */
-    public MemberSettings(SortedSet<String> topics, String pattern, String instanceId, String rack, String assignor,
-            long sessionTimeoutMillis, long rebalanceTimeoutMillis, Optional<Subscriber> subscriber) {
+    public MemberSettings(
+            SortedSet<String> topics,
+            String pattern,
+            String instanceId,
+            String rack,
+            String assignor,
+            long sessionTimeoutMillis,
+            long rebalanceTimeoutMillis,
+            Optional<Subscriber> subscriber) {
         this(topics, pattern, instanceId, rack, assignor, sessionTimeoutMillis, rebalanceTimeoutMillis, subscriber, 0);
     }
 
