@@ -1,6 +1,8 @@
 package io.millrace.coordinator.share;
 
 import com.google.common.collect.Iterables;
+import io.millrace.common.memory.MemoryPool;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareCommand.Action;
 import io.millrace.coordinator.format.ShareReply;
@@ -76,6 +78,7 @@ final class ShareSimulation {
         OMITS_LANES_FROM_CHECKPOINTS(Scenario.LANES),
         RESCAN_SKIPS_A_RECORD(Scenario.LANES),
         LANES_IGNORE_KEYS(Scenario.LANES),
+        DOES_NOT_STORE_EVICTIONS(Scenario.EVICTIONS),
         OPENS_NO_LANES(Scenario.BLOCKED_KEY),
         KEEPS_RETRIES_TRACKED(Scenario.FAILING_TENANTS),
         RETRY_KEEPS_ITS_PLACE(Scenario.ENDLESS_RETRIES),
@@ -98,6 +101,8 @@ final class ShareSimulation {
         LANES,
         /** Like LANES, and with polls that choose and change the durations of their leases. */
         POLLS,
+        /** Like POLLS, and other state fills the pool at times, so that the group gives back its read-ahead. */
+        EVICTIONS,
         /** One key never finishes a message, and has more of them than the group can track. */
         BLOCKED_KEY,
         /**
@@ -173,6 +178,7 @@ final class ShareSimulation {
     private long pausedAtMillis = Long.MAX_VALUE;
     final Set<StoredLaneChunk.Kind> laneKinds = new HashSet<>();
 
+    private final MemoryPool pool = new MemoryPool("pool", 1L << 30);
     private final Bug bug;
     private final Scenario scenario;
     private final boolean ordered;
@@ -192,7 +198,7 @@ final class ShareSimulation {
         int trackedMax = switch (scenario) {
             case PLAIN -> 30;
             case LANES, OPERATIONS, POLLS -> network.pick(List.of(30, 80, TRACKED_MAX));
-            case BLOCKED_KEY, FAILING_TENANTS, ENDLESS_RETRIES -> TRACKED_MAX;
+            case BLOCKED_KEY, FAILING_TENANTS, ENDLESS_RETRIES, EVICTIONS -> TRACKED_MAX;
         };
         this.coordinator = new SimulatedCoordinator<>(
                 network,
@@ -242,6 +248,9 @@ final class ShareSimulation {
                         && record.getTransition().getDelivery().getPostponements() > 0)
                 || (bug == Bug.DOES_NOT_STORE_ACKNOWLEDGEMENTS && status == Status.FINISHED)
                 || (bug == Bug.DOES_NOT_STORE_LANE_APPENDS && record.getLanes().getAppendsCount() > 0)
+                || (bug == Bug.DOES_NOT_STORE_EVICTIONS
+                        && record.getLanes().getChunksList().stream()
+                                .anyMatch(chunk -> chunk.getKind() == StoredLaneChunk.Kind.UNSORTED))
                 || (bug == Bug.DOES_NOT_STORE_LANE_TRIMS && record.getLanes().getTrimsCount() > 0)
                 || (bug == Bug.DOES_NOT_STORE_RESETS && record.hasReset())
                 || (bug == Bug.DOES_NOT_STORE_WRITE_NUMBERS && record.hasGroup());
@@ -272,6 +281,11 @@ final class ShareSimulation {
             network.faultEvery(600, () -> coordinator.handle(setPaused(network.chance(0.4)), reply -> {}));
             network.faultEvery(1_500, this::purge);
         }
+        if (scenario == Scenario.EVICTIONS) {
+            coordinator.setFeatureLevel(FeatureRange.RELEASE_5_LEVEL);
+            coordinator.setPool(pool);
+            network.faultEvery(2_000, () -> setPoolFull(network.chance(0.7)));
+        }
         if (scenario == Scenario.BLOCKED_KEY) {
             IntStream.rangeClosed(0, TRACKED_MAX + 50).forEach(i -> produce(BLOCKED_KEY));
         }
@@ -285,7 +299,8 @@ final class ShareSimulation {
             network.faultEvery(150, this::reset);
         }
         coordinator.start(
-                initial.stream().map(it -> new KeyedRecord<>(GROUP, it.build())).toList(), 800);
+                initial.stream().map(it -> new KeyedRecord<>(GROUP, it.build())).toList(),
+                scenario == Scenario.EVICTIONS ? 6_000 : 800);
         network.faultEvery(40, () -> {
             produce();
             checkRetention();
@@ -305,11 +320,13 @@ final class ShareSimulation {
                 acquire(member);
             }
         }
-        if (scenario == Scenario.POLLS) {
+        if (hasPolls()) {
             IntStream.range(0, 3).forEach(i -> poll());
         }
-        network.runFor(8_000);
+        // A group gives memory back at its second periodic check, so its coordinator must last longer.
+        network.runFor(scenario == Scenario.EVICTIONS ? 30_000 : 8_000);
         network.heal();
+        setPoolFull(false);
         if (scenario == Scenario.OPERATIONS) {
             network.<ShareReply>callUntilDone(respond -> coordinator.handle(setPaused(false), respond), reply -> {});
         }
@@ -334,6 +351,15 @@ final class ShareSimulation {
         if (backlog() != blockedCount()) {
             throw new Violation("the group is stuck with a backlog of " + backlog());
         }
+    }
+
+    private boolean hasPolls() {
+        return scenario == Scenario.POLLS || scenario == Scenario.EVICTIONS;
+    }
+
+    private void setPoolFull(boolean isFull) {
+        MemoryPool.Kind other = pool.kind("other");
+        other.add(MemoryPool.EXEMPT, (isFull ? pool.limit() : 0) - other.used());
     }
 
     /** Checks that retention.share.groups could delete only finished messages. */
@@ -658,7 +684,7 @@ final class ShareSimulation {
             message.pollId = pollId;
             message.polledAtMillis = network.nowMillis();
         }
-        if (ordered && scenario == Scenario.POLLS) {
+        if (ordered && hasPolls()) {
             for (History other : predecessorsOf(message)) {
                 boolean isPolled = !other.pollId.isEmpty()
                         && other.polledAtMillis < requestedMillis

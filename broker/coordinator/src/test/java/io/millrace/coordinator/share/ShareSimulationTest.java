@@ -106,6 +106,23 @@ class ShareSimulationTest {
         }
     }
 
+    @Test
+    @Tag("seeds")
+    void givingMemoryBackLosesRepeatsAndReordersNothing() {
+        int evictingRuns = 0;
+        List<Integer> seeds = Scale.CURRENT.seeds(60);
+        for (int seed : seeds) {
+            ShareSimulation simulation = new ShareSimulation(seed, Scenario.EVICTIONS, ShareSimulation.Bug.NONE);
+            assertThatCode(() -> simulation.run(/* withResets= */ false))
+                    .as("seed %d", seed)
+                    .doesNotThrowAnyException();
+            evictingRuns += simulation.laneKinds.contains(Kind.UNSORTED) ? 1 : 0;
+        }
+        if (Scale.CURRENT.hasManySeeds()) {
+            assertThat(evictingRuns).isGreaterThan(seeds.size() / 4);
+        }
+    }
+
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     @Tag("mutants")

@@ -1,12 +1,15 @@
 package io.millrace.coordinator.simulation;
 
 import com.google.protobuf.Message;
+import io.millrace.common.memory.MemoryPool;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.StateChange;
+import io.millrace.node.capacity.Capacity;
 import io.millrace.protocol.Bytes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -49,6 +52,8 @@ public final class SimulatedCoordinator<C, R, P extends Message> {
     private final List<Stored> log = new ArrayList<>();
     private @Nullable Leader leader;
     private @Nullable Leader deposed;
+    private ClusterMetadata metadata = ClusterMetadata.EMPTY;
+    private @Nullable MemoryPool pool;
     private double strayWriteRate;
     private int truncated;
     public int failovers;
@@ -237,10 +242,37 @@ public final class SimulatedCoordinator<C, R, P extends Message> {
         }
         Leader next = new Leader(loader.finish(network.nowMillis()));
         leader = next;
-        StateChange<R, P> resumed = next.machine.metadataChanged(ClusterMetadata.EMPTY, network.nowMillis());
+        if (pool != null) {
+            if (deposed != null) {
+                deposed.machine.capacities().forEach(Capacity::leave);
+            }
+            for (Capacity capacity : next.machine.capacities()) {
+                capacity.join(pool);
+            }
+        }
+        StateChange<R, P> resumed = next.machine.metadataChanged(metadata, network.nowMillis());
         apply(
                 next,
                 bug.forgetsEffectsInFailover() ? new StateChange<>(resumed.records(), resumed.completions()) : resumed);
+    }
+
+    /** Sets the pool that the next coordinators charge. */
+    public void setPool(MemoryPool pool) {
+        this.pool = pool;
+    }
+
+    /** Sets the feature level that the next coordinators see. The topic ids 1 and 2 then count as deleted. */
+    public void setFeatureLevel(int level) {
+        metadata = metadataAt(level);
+    }
+
+    /** Returns the metadata of a cluster without brokers and topics. */
+    public static ClusterMetadata metadataAt(int featureLevel) {
+        return ClusterMetadata.EMPTY
+                .apply(1, new MetadataCommand.ClaimController(0, 1, "simulation"))
+                .next()
+                .apply(2, new MetadataCommand.UpgradeFeatures(1, featureLevel))
+                .next();
     }
 
     /** Returns whether a coordinator is running, which {@link #inspect} needs. */

@@ -4,6 +4,7 @@ import static io.millrace.coordinator.share.protocol.ShareMessages.command;
 import static io.millrace.requests.group.GroupRequestValidator.check;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.filter.RecordClassifier;
 import io.millrace.coordinator.format.ShareCommand;
@@ -223,6 +224,11 @@ public final class ShareBackupApi {
         for (ShareGroupBackup.LaneChunk saved : request.getLanesList()) {
             StoredLaneChunk chunk = StoredLaneChunk.parseFrom(saved.getContent());
             checkClass(chunk.getLevel(), chunk.getFairnessKey());
+            check(
+                    chunk.getKind() != StoredLaneChunk.Kind.UNSORTED
+                            || backend.topics().metadata().featureLevel() >= FeatureRange.RELEASE_5_LEVEL,
+                    "lanes",
+                    "need feature level " + FeatureRange.RELEASE_5_LEVEL + "; run `millrace cluster features upgrade`");
             long end = saved.hasEndOffset() ? saved.getEndOffset() : Long.MAX_VALUE;
             OffsetRuns offsets = OffsetRuns.decode(chunk.getOffsets()).between(0, end);
             if (offsets.count() > 0) {

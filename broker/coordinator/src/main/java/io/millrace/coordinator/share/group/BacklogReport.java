@@ -17,7 +17,7 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * The scanned backlog of one group.
+ * The scanned backlog of one group. The messages of an unsorted lane count as not scanned.
  *
  * @param levels highest first; empty without {@code priority}
  * @param largestKeys largest first; empty without {@code fairness.key}. The lane of a level does not store the
@@ -49,7 +49,7 @@ public record BacklogReport(List<PriorityBacklog> levels, List<FairnessKeyBacklo
             add(keys, message.stored.getFairnessKey(), 1, message.status() == Status.LEASED ? 1 : 0, ageMillis);
         }
         for (Lane.Chunk chunk : state.lanes.chunks()) {
-            if (!topicIds.contains(chunk.lane.partition.topicId())) {
+            if (!topicIds.contains(chunk.lane.partition.topicId()) || chunk.header.getKind() == Kind.UNSORTED) {
                 continue;
             }
             long ageMillis = nowMillis - chunk.timestampMillis;

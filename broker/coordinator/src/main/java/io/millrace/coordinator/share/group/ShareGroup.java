@@ -21,6 +21,7 @@ import io.millrace.coordinator.share.protocol.ShareEffect;
 import io.millrace.coordinator.share.protocol.ShareMessages;
 import io.millrace.coordinator.share.protocol.ShareResult;
 import io.millrace.coordinator.share.protocol.ShareSettings;
+import io.millrace.coordinator.share.scan.EvictionPolicy;
 import io.millrace.coordinator.share.scan.LanePlanner;
 import io.millrace.coordinator.share.scan.MemoryBudget;
 import io.millrace.coordinator.share.scan.RetryLanes;
@@ -105,6 +106,7 @@ final class ShareGroup {
     private final LanePlanner lanePlanner;
     private final ScanPlanner scans;
     private final RetryLanes retries;
+    private final EvictionPolicy eviction;
     private final QueueRules queueRules;
     final DeadLetterPlanner deadLetters;
 
@@ -142,12 +144,14 @@ final class ShareGroup {
         this.leases = new LeaseManager(state, context, breaker, new LaneRescanControl(lanePlanner));
         this.scans = new ScanPlanner(state, context, lanePlanner);
         this.retries = new RetryLanes(state, context);
+        this.eviction = new EvictionPolicy(state, context, retries);
         this.queueRules = new QueueRules(state, context);
         this.deadLetters = new DeadLetterPlanner(state, context);
     }
 
     void onLoaded() {
         state.setReserved(state.cost());
+        eviction.onLoaded();
         chargeOwner();
         if (state.header().getHasMembers()) {
             rejoinUntilMillis = context.nowMillis() + state.settings().heartbeatMillis() + REJOIN_MILLIS;
@@ -167,8 +171,13 @@ final class ShareGroup {
         }
     }
 
-    ShareReply acquire(ShareCommand.Acquire acquire) {
+    private void onRequest(ShareCommand.Acquire acquire) {
+        state.demand.onRequest(acquire.getMessagesMax());
         acquire.getTopicIdsList().forEach(scans::onDemand);
+    }
+
+    ShareReply acquire(ShareCommand.Acquire acquire) {
+        onRequest(acquire);
         return reply().setAcquired(leases.acquire(acquire, /* mayWait= */ true)).build();
     }
 
@@ -197,7 +206,7 @@ final class ShareGroup {
         // The waiting requests go first. A consumer that fails on everything would otherwise get all retries.
         leases.serveWaiters();
         ShareCommand.Acquire acquire = command.getSettle().getAcquire();
-        acquire.getTopicIdsList().forEach(scans::onDemand);
+        onRequest(acquire);
         return reply().setSettled(
                         reply.getSettled().toBuilder().setAcquired(leases.acquire(acquire, /* mayWait= */ false)))
                 .build();
@@ -405,6 +414,8 @@ final class ShareGroup {
             postponedScans.forEach(scans::cancel);
             postponedScans.clear();
             if (isActive()) {
+                state.demand.startPeriod();
+                eviction.check();
                 lanePlanner.checkAll();
                 leases.storeRemainingTimes();
             }
@@ -568,7 +579,7 @@ final class ShareGroup {
                         .setLeased(leased.getOrDefault(id, 0))));
 
         Map<PartitionKey, List<MessageRange>> tracked =
-                state.messages().collect(Collectors.groupingBy(MessageRange::partition));
+                state.ranges.stream().collect(Collectors.groupingBy(MessageRange::partition));
         state.cursors.forEach((key, cursor) -> {
             if (cursor.getDeadLetterTopicId() != 0) {
                 described.putRedrives(cursor.getDeadLetterTopicId(), cursor);
@@ -595,12 +606,13 @@ final class ShareGroup {
                 .mapToLong(chunk -> chunk.offsets.count())
                 .sum();
         long startOffset = tracked.stream()
-                .mapToLong(it -> it.stored.getOffset())
+                .flatMap(range -> range.messages.stream())
+                .mapToLong(StoredShareMessage::getOffset)
                 .reduce(state.lanes.startOffset(key, cursor.getPosition()), Math::min);
         return ShareGroupPartition.newBuilder()
                 .setPartition(cursor.getPartition())
                 .setStartOffset(context.gaps().apply(key).skip(Math.max(0, startOffset)))
-                .setBacklog(tracked.size() + inLanes)
+                .setBacklog(MessageRange.countMessages(tracked) + inLanes)
                 .setLeased(count(tracked, Status.LEASED))
                 .setDelayed(count(tracked, Status.DELAYED) + delayedInLanes)
                 .setDeadLettered(cursor.getDeadLettered())
@@ -608,6 +620,9 @@ final class ShareGroup {
     }
 
     private static long count(List<MessageRange> messages, Status status) {
-        return messages.stream().filter(message -> message.status() == status).count();
+        return messages.stream()
+                .filter(message -> message.status() == status)
+                .mapToLong(MessageRange::size)
+                .sum();
     }
 }

@@ -32,10 +32,17 @@ public final class Lane {
                 .thenComparingLong(Id::keyHash)
                 .thenComparingLong(Id::retryAtMillis);
 
+        public static final Id UNSORTED = new Id(Kind.UNSORTED, 0, "", 0, 0);
+
         public Id {
             level = kind == Kind.KEY ? 0 : level;
             fairnessKey = kind == Kind.FLOW ? fairnessKey : "";
             keyHash = kind == Kind.KEY ? keyHash : 0;
+        }
+
+        /** Returns whether the lane is for many flows and record keys. A partition has few such lanes. */
+        public boolean isCommon() {
+            return kind == Kind.LEVEL || kind == Kind.UNSORTED;
         }
 
         @Override
@@ -52,7 +59,7 @@ public final class Lane {
      * the key's hash. {@link LaneTable#holding} uses them to find the lane that holds a key.
      */
     public static final class Chunk {
-        private static final int BYTES_MAX = 2_048;
+        static final int BYTES_MAX = 2_048;
         private static final int[] NO_FINGERPRINTS = new int[0];
         private static final int FINGERPRINTS_MAX = 1_024;
 

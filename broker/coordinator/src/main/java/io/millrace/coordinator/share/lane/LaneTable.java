@@ -65,8 +65,8 @@ public final class LaneTable {
         /** In the order of their turns, see {@link #nextOf(PartitionKey)}. */
         final Map<Lane.Id, Lane> lanes = new LinkedHashMap<>();
 
-        /** The lanes of the kind LEVEL. Their number does not depend on the tenants or the record keys. */
-        final Set<Lane> levelLanes = new LinkedHashSet<>();
+        /** See {@link Lane.Id#isCommon}. */
+        final Set<Lane> commonLanes = new LinkedHashSet<>();
 
         /**
          * For each kind of lane, the newest chunk with each fingerprint. If two keys have the same fingerprint, the
@@ -234,8 +234,8 @@ public final class LaneTable {
         }
         siblings.lanes().add(siblings.indexOf(lane.partition), lane);
         all.lanes.put(lane.id, lane);
-        if (lane.id.kind() == Kind.LEVEL) {
-            all.levelLanes.add(lane);
+        if (lane.id.isCommon()) {
+            all.commonLanes.add(lane);
         }
         laneCount++;
         // The id needs no mark. A lane is opened because enough of its messages are tracked, and their delivery marks
@@ -246,7 +246,7 @@ public final class LaneTable {
 
     private void countId(Lane.Id id, int change) {
         idsByKind.merge(id.kind(), change, Integer::sum);
-        idsByLevel.merge(id.level(), id.kind() == Kind.LEVEL ? 0 : change, Integer::sum);
+        idsByLevel.merge(id.level(), id.isCommon() ? 0 : change, Integer::sum);
     }
 
     private Siblings siblingsOf(Lane.Id id) {
@@ -305,7 +305,7 @@ public final class LaneTable {
         if (lane.isEmpty()) {
             laneCount--;
             all.lanes.remove(lane.id);
-            all.levelLanes.remove(lane);
+            all.commonLanes.remove(lane);
             siblings.lanes().remove(siblings.indexOf(lane.partition));
         }
         if (siblings.lanes().isEmpty()) {
@@ -361,16 +361,16 @@ public final class LaneTable {
         return all == null ? List.of() : all.lanes.values();
     }
 
-    /** Returns whether a partition has a lane that does not wait for a backoff. */
+    /** Returns whether a partition has a lane that does not wait for a backoff, apart from its unsorted lane. */
     public boolean hasReadable(PartitionKey partition, long nowMillis) {
-        Collection<Lane> levelLanes = levelLanes(partition); // Only these can wait for a backoff.
-        return of(partition).size() > levelLanes.size()
-                || levelLanes.stream().anyMatch(lane -> !lane.isDelayed(nowMillis));
+        Collection<Lane> commonLanes = commonLanes(partition); // Only these can wait for a backoff.
+        return of(partition).size() > commonLanes.size()
+                || commonLanes.stream().anyMatch(lane -> lane.id.kind() == Kind.LEVEL && !lane.isDelayed(nowMillis));
     }
 
-    public Collection<Lane> levelLanes(PartitionKey partition) {
+    public Collection<Lane> commonLanes(PartitionKey partition) {
         PartitionLanes all = partitions.get(partition);
-        return all == null ? List.of() : all.levelLanes;
+        return all == null ? List.of() : all.commonLanes;
     }
 
     /**
@@ -388,7 +388,7 @@ public final class LaneTable {
 
     /** Marks a partition and an id as changed, each only if it has lanes. */
     public void mark(PartitionKey partition, Lane.Id id) {
-        if (id.kind() != Kind.LEVEL && siblingsById.containsKey(id)) {
+        if (!id.isCommon() && siblingsById.containsKey(id)) {
             changedIds.add(id);
         }
         mark(partition);

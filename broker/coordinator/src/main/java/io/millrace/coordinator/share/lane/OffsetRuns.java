@@ -15,9 +15,40 @@ import java.util.List;
  * to its predecessor, and none if it continues a run.
  */
 public final class OffsetRuns {
-    private interface RunVisitor {
-        /** Receives a run with an exclusive end, and returns whether to continue. */
-        boolean visit(long from, long to);
+    /** A walk over the runs of an encoding. */
+    static final class Reader {
+        private final CodedInputStream in;
+        private long from;
+        private long to;
+
+        private Reader(CodedInputStream in) {
+            this.in = in;
+        }
+
+        /** Moves to the next run, and returns false if there is none. */
+        boolean next() {
+            try {
+                if (in.isAtEnd()) {
+                    return false;
+                }
+                long value = in.readRawVarint64();
+                boolean isRun = (value & 1) == 1;
+                from = isRun ? to : to + (value >>> 1);
+                to = from + (isRun ? value >>> 1 : 1);
+                return true;
+            } catch (IOException e) {
+                throw new IllegalArgumentException("the offsets of a lane are malformed", e);
+            }
+        }
+
+        long from() {
+            return from;
+        }
+
+        /** Returns the exclusive end of the run. */
+        long to() {
+            return to;
+        }
     }
 
     static final int INITIAL_BYTES = 8;
@@ -41,10 +72,9 @@ public final class OffsetRuns {
     /** @throws IllegalArgumentException if the encoding is malformed */
     public static OffsetRuns decode(ByteString encoded) {
         OffsetRuns runs = new OffsetRuns();
-        visit(encoded.newCodedInput(), (from, to) -> {
-            runs.add(from, to);
-            return true;
-        });
+        for (Reader run = new Reader(encoded.newCodedInput()); run.next(); ) {
+            runs.add(run.from, run.to);
+        }
         return runs;
     }
 
@@ -87,23 +117,21 @@ public final class OffsetRuns {
     /** Returns a copy with the offsets in a range whose end is exclusive. */
     public OffsetRuns between(long low, long high) {
         OffsetRuns part = new OffsetRuns();
-        visit(CodedInputStream.newInstance(bytes, 0, size), (from, to) -> {
-            if (Math.max(low, from) < Math.min(high, to)) {
-                part.add(Math.max(low, from), Math.min(high, to));
+        for (Reader run = reader(); run.to < high && run.next(); ) {
+            if (Math.max(low, run.from) < Math.min(high, run.to)) {
+                part.add(Math.max(low, run.from), Math.min(high, run.to));
             }
-            return to < high;
-        });
+        }
         return part;
     }
 
     public List<Long> lowest(int countMax) {
         List<Long> offsets = new ArrayList<>();
-        visit(CodedInputStream.newInstance(bytes, 0, size), (from, to) -> {
-            for (long offset = from; offset < to && offsets.size() < countMax; offset++) {
+        for (Reader run = reader(); offsets.size() < countMax && run.next(); ) {
+            for (long offset = run.from; offset < run.to && offsets.size() < countMax; offset++) {
                 offsets.add(offset);
             }
-            return offsets.size() < countMax;
-        });
+        }
         return offsets;
     }
 
@@ -111,19 +139,8 @@ public final class OffsetRuns {
         return offset >= first && offset < end && between(offset, offset + 1).count > 0;
     }
 
-    private static void visit(CodedInputStream in, RunVisitor visitor) {
-        try {
-            long to = 0;
-            for (boolean more = true; more && !in.isAtEnd(); ) {
-                long value = in.readRawVarint64();
-                boolean isRun = (value & 1) == 1;
-                long from = isRun ? to : to + (value >>> 1);
-                to = from + (isRun ? value >>> 1 : 1);
-                more = visitor.visit(from, to);
-            }
-        } catch (IOException e) {
-            throw new IllegalArgumentException("the offsets of a lane are malformed", e);
-        }
+    Reader reader() {
+        return new Reader(CodedInputStream.newInstance(bytes, 0, size));
     }
 
     public long first() {

@@ -10,7 +10,7 @@ import io.millrace.common.memory.MemoryPool;
  * @param groupTrackedMax the unfinished messages of a group at which it stops scanning
  * @param trackedMax the same for all groups together
  * @param groupTrackedMin the messages that a group may track even beyond {@code trackedMax}, if the heap allows
- * @param readAhead the deliverable messages that a group tries to track
+ * @param readAhead the deliverable messages that a busy group tries to track
  * @param inFlightMax the leases and unwritten dead letters of a group at which it stops delivering
  * @param poolBytes the size of the pool, which limits the receipts while the log is replayed
  */

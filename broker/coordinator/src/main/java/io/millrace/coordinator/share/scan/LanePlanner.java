@@ -188,7 +188,7 @@ public final class LanePlanner {
 
     /** Requests a lane if it is low and not requested yet, and returns the number of messages. */
     private int request(Lane lane, double targetFactor, MemoryBudget budget) {
-        if (lane.id.kind() == Kind.LEVEL || requests.messages(lane) > 0 || !isBelow(targetFactor, lane, budget)) {
+        if (lane.id.isCommon() || requests.messages(lane) > 0 || !isBelow(targetFactor, lane, budget)) {
             return 0;
         }
         int messages =
@@ -198,8 +198,8 @@ public final class LanePlanner {
     }
 
     /**
-     * Returns the lanes that a partition's next rescan should read. These are the requested lanes, and the lanes of
-     * levels that are low. A partition has few lanes of levels, so they are checked each time, without marks or
+     * Returns the lanes that a partition's next rescan should read. These are the requested lanes, and the common
+     * lanes that are low. A partition has few common lanes, so they are checked each time, without marks or
      * requests. If consumers wait for the partition, this method first requests further lanes for it.
      *
      * @param isOverdue whether the partition has an overdue rescan in flight
@@ -224,9 +224,9 @@ public final class LanePlanner {
             lanes.stream().filter(Lane::isEmpty).forEach(this::release);
             lanes.removeIf(Lane::isEmpty);
         }
-        Collection<Lane> levelLanes = state.lanes.levelLanes(partition);
-        if (!lanes.isEmpty() || levelLanes.stream().anyMatch(lane -> isBelow(1, lane, budget))) {
-            levelLanes.stream().filter(lane -> isBelow(1.5, lane, budget)).forEach(lanes::add);
+        Collection<Lane> commonLanes = state.lanes.commonLanes(partition);
+        if (!lanes.isEmpty() || commonLanes.stream().anyMatch(lane -> isBelow(1, lane, budget))) {
+            commonLanes.stream().filter(lane -> isBelow(1.5, lane, budget)).forEach(lanes::add);
         }
         return lanes;
     }
@@ -266,7 +266,7 @@ public final class LanePlanner {
             Lane lane = lanes.get(i);
             Chunk head = lane.head();
             int portion = Math.max(PORTION_MIN, (int) (countMax * budget.target(lane.id) / targetSum));
-            int wanted = lane.id.kind() == Kind.LEVEL
+            int wanted = lane.id.isCommon()
                     ? budget.refill(partition, lane.id, entriesInFlight + entries.size())
                     : requests.messages(lane);
             head.offsets
@@ -316,7 +316,7 @@ public final class LanePlanner {
      */
     private boolean hasSurplusRetries(Lane lane, MemoryBudget budget) {
         return !state.settings().classifies()
-                && state.index().flows.isolatedCount() >= budget.readAhead
+                && state.index().flows.isolatedCount() >= budget.readAheadMax
                 && state.settings().isIsolated(lane.head().header.getDelivery(), 1);
     }
 
@@ -384,7 +384,8 @@ public final class LanePlanner {
                 // Pause the lane if an immediate rescan would fail in the same way. Either the message must move to
                 // another lane, for which there is no memory, or the read did not get past its first offset, for
                 // example because of an open transaction.
-                if (wasRead ? !intake.isFull() : entry.offset() == scan.offset()) {
+                boolean hasAdvanced = chunk.lane.id.kind() == Kind.UNSORTED && !chunk.lane.missed;
+                if (wasRead ? !intake.isFull() && !hasAdvanced : entry.offset() == scan.offset()) {
                     chunk.lane.pausedUntilMillis = context.nowMillis() + PAUSE_MILLIS;
                 }
             }
@@ -442,7 +443,7 @@ public final class LanePlanner {
             Rescan latest = rescans.getValue().get(rescans.getValue().size() - 1);
             if (topicIds.contains(partition.topicId()) && context.nowMillis() < latest.overdueAtMillis()) {
                 level = Math.max(level, requests.highestLevel(partition));
-                for (Lane lane : state.lanes.levelLanes(partition)) {
+                for (Lane lane : state.lanes.commonLanes(partition)) {
                     level = isBelow(2, lane, budget) ? Math.max(level, lane.id.level()) : level;
                 }
             }

@@ -29,6 +29,12 @@ public final class MemoryBudget {
     /** A lane for fewer messages of a record key would save nothing. */
     private static final int KEY_MESSAGES_MIN = 16;
 
+    /** A group gets the full read-ahead if it has this fraction of the largest limit, and less in proportion. */
+    private static final int FULL_READ_AHEAD_DIVISOR = 4;
+
+    /** The messages of one record key that fill a response of SQS. */
+    private static final int KEY_RUN_MESSAGES = 10;
+
     /**
      * If the read-ahead were divided equally, each partition would have {@link #partitionReadAhead}. A partition keeps
      * at least this fraction of that, even if its flows have reached their targets in other partitions.
@@ -67,7 +73,7 @@ public final class MemoryBudget {
     }
 
     /** Whether a lane should be read now. */
-    private enum Demand {
+    private enum Need {
         /** The lane must not be read, however few tracked messages are ahead of it. */
         BLOCKED,
         /** The lane should be read if {@link MemoryBudget#trackedAhead} is below its {@link MemoryBudget#target}. */
@@ -78,12 +84,19 @@ public final class MemoryBudget {
 
     private final ShareGroupState state;
 
+    private final long nowMillis;
     private final int limit;
 
+    /** The messages that this group and others could still take. */
+    final long free;
+
+    /** The largest {@link #readAhead} for the group's limit. */
+    final int readAheadMax;
+
     /**
-     * The number of deliverable messages that the group tries to track. They stay tracked after the group's consumers
-     * have stopped. The number is therefore a small fraction of the limit, so that groups without consumers leave
-     * memory for new ones.
+     * The number of deliverable messages that the group tries to track. <b>It is what the consumers hold, have recently
+     * finished, and will ask for next.</b> A group with priorities or fairness keys tracks {@link #readAheadMax}, because
+     * any request must be able to choose between all flows.
      */
     final int readAhead;
 
@@ -95,16 +108,54 @@ public final class MemoryBudget {
 
     public MemoryBudget(ShareGroupState state, ShareContext context) {
         this.state = state;
+        this.nowMillis = context.nowMillis();
         ShareLimits limits = context.limits;
         // The group may use nine tenths of what it has and what is spare, so that the next group with a backlog
         // finds some memory too. The limit never falls below what the group has already reserved.
         long spare = state.memory.spareMessages();
         long byHeap = Math.max(state.reserved(), MemoryPool.fairShare(state.reserved() + spare, 0));
-        long byCount = Math.min(limits.groupTrackedMax(), state.reserved() + context.tracked.available(state.owner()));
+        long unreserved = context.tracked.available(state.owner());
+        long byCount = Math.min(state.memory.messagesMax(), state.reserved() + unreserved);
+        this.free = Math.min(spare, unreserved);
         this.limit = (int) Math.min(byHeap, byCount);
         this.trackedMin = (int)
                 Math.min(limits.groupTrackedMin(), Math.max(GroupMemory.MESSAGES_MIN, state.trackedCount() + spare));
-        this.readAhead = Math.max(trackedMin, (int) ((long) limits.readAhead() * limit / limits.groupTrackedMax()));
+        long byLimit = (long) FULL_READ_AHEAD_DIVISOR * limits.readAhead() * limit / limits.groupTrackedMax();
+        this.readAheadMax = (int) Math.max(trackedMin, Math.min(limits.readAhead(), byLimit));
+        long consumed = state.index().leaseCount() + state.demand.recentlyFinished() + state.demand.nextRequests();
+        int runMessages = state.settings().keyOrdered() ? KEY_RUN_MESSAGES : 1; // The keys of a log are interleaved.
+        this.readAhead = state.settings().classifies()
+                ? readAheadMax
+                : Math.clamp(consumed * runMessages, trackedMin, readAheadMax);
+    }
+
+    /** Returns whether a partition may be read. With a time to live, messages must expire even without consumers. */
+    boolean isWanted(PartitionKey partition) {
+        return state.settings().ttlMillis() > 0 || state.demand.includes(partition.topicId());
+    }
+
+    /** Returns whether a partition should read on from its unsorted lane, or else from its cursor. */
+    boolean needsNewMessages(PartitionKey partition) {
+        // With key order, the messages behind the oldest one of their key are read ahead too. If the group has fewer
+        // keys than its read-ahead has messages, it would otherwise scan the whole log for more keys.
+        long wanted = state.settings().keyOrdered() && state.waitingCount() >= readAhead
+                ? Math.min(partitionReadAhead(), Math.ceilDiv(state.demand.nextRequests(), state.cursors.size()))
+                : partitionReadAhead();
+        boolean isLow = state.index().flows.deliverableCount(partition) < wanted;
+        return isWanted(partition)
+                && (cursorsMayFillLanes()
+                        ? isLow || (state.settings().classifies() && state.demand.includes(partition.topicId()))
+                        : isLow && !state.lanes.hasReadable(partition, nowMillis));
+    }
+
+    /** Returns how many messages a scan for new ones asks for, if they can all be tracked. */
+    int scanSize() {
+        return Math.max(2 * partitionReadAhead(), trackedMin);
+    }
+
+    /** Returns how many deliverable messages the group has at most, right after a scan of each partition. */
+    long scanResultsMax() {
+        return readAhead + (long) scanSize() * state.cursors.size();
     }
 
     private int availableFor(Use use) {
@@ -176,10 +227,11 @@ public final class MemoryBudget {
         if (!isInUse(id.kind())) {
             return false;
         } else if (id.kind() == Kind.KEY) {
-            return state.waitingCount() >= readAhead
+            // If the cursor stops at the read-ahead, its last scans add twice as much. That is no reason for lanes.
+            return state.waitingCount() >= (state.settings().classifies() ? readAhead : 3 * readAhead)
                     && trackedAhead(partition, id) >= Math.min(KEY_MESSAGES_MIN, readAhead);
         }
-        return switch (demand(partition, id)) {
+        return switch (need(partition, id)) {
             case BLOCKED -> true;
             case UP_TO_TARGET -> hasEnoughTracked(partition, id);
             case UNCONDITIONAL -> false;
@@ -219,7 +271,12 @@ public final class MemoryBudget {
         int flows = Math.max(
                 state.lanes.idCount(id.level()),
                 state.index().flows.levels.get(id.level()).flows());
-        return Math.max(1, levelReadAhead() / Math.max(1, flows));
+        int target = Math.max(1, levelReadAhead() / Math.max(1, flows));
+        // A response takes several messages of a key, and each refill of a lane reads at least a batch. A refill tracks
+        // twice the target, so this takes at most half of the limit.
+        return id.kind() == Kind.KEY
+                ? Math.max(target, Math.min(KEY_RUN_MESSAGES, limit / 4 / Math.max(1, flows)))
+                : target;
     }
 
     /**
@@ -227,7 +284,7 @@ public final class MemoryBudget {
      * partitions, so the result is below 1 if the flow has more partitions than its target has messages.
      */
     double target(Lane.Id id) {
-        if (id.kind() == Kind.LEVEL || !isInUse(id.kind())) {
+        if (id.isCommon() || !isInUse(id.kind())) {
             return partitionReadAhead();
         } else if (id.kind() == Kind.KEY) {
             return flowTarget(id);
@@ -291,29 +348,31 @@ public final class MemoryBudget {
      * @param targetFactor multiplies the lane's {@link #target}, to include lanes that will soon be low
      */
     boolean isLow(PartitionKey partition, Lane.Id id, double targetFactor) {
-        return switch (demand(partition, id)) {
+        return switch (need(partition, id)) {
             case BLOCKED -> false;
             case UP_TO_TARGET -> trackedAhead(partition, id) < targetFactor * target(id);
             case UNCONDITIONAL -> true;
         };
     }
 
-    private Demand demand(PartitionKey partition, Lane.Id id) {
-        if (!isInUse(id.kind())) {
-            return Demand.UP_TO_TARGET;
+    private Need need(PartitionKey partition, Lane.Id id) {
+        if (id.kind() == Kind.UNSORTED) {
+            return needsNewMessages(partition) ? Need.UNCONDITIONAL : Need.BLOCKED;
+        } else if (!isInUse(id.kind())) {
+            return Need.UP_TO_TARGET;
         } else if (id.kind() != Kind.LEVEL) {
-            return isFlowBlocked(id) ? Demand.BLOCKED : Demand.UP_TO_TARGET;
+            return isFlowBlocked(id) ? Need.BLOCKED : Need.UP_TO_TARGET;
         }
         // Reading the lane of a level distributes its messages to their flows. That happens if there is memory for
         // more flows, or if the level has almost no deliverable messages left in this partition.
         boolean distributes = allows(Use.FAIRNESS)
                 || state.index().flows.deliverableCount(partition, id.level()) * Classification.LEVELS
                         < partitionReadAhead();
-        return distributes ? Demand.UNCONDITIONAL : Demand.BLOCKED;
+        return distributes ? Need.UNCONDITIONAL : Need.BLOCKED;
     }
 
     /**
-     * Returns how many tracked messages are ahead of a lane whose demand is {@link Demand#UP_TO_TARGET}. For the lane
+     * Returns how many tracked messages are ahead of a lane whose need is {@link Need#UP_TO_TARGET}. For the lane
      * of a flow, it counts the flow's deliverable messages in the partition. For the lane of a record key, it counts
      * all tracked messages of the key. For a kind that is not in use, it counts the partition's deliverable messages.
      */
@@ -339,8 +398,8 @@ public final class MemoryBudget {
     private boolean hasTooManyWaiting(FlowIndex.Flow flow) {
         int ownReadAhead =
                 levelReadAhead() / state.index().flows.levels.get(flow.level).flows();
-        return state.waitingCount() > 2 * readAhead
-                && flow.waiting() > Math.max(ownReadAhead, availableFor(Use.FAIRNESS) - readAhead);
+        return state.waitingCount() > 2 * readAheadMax
+                && flow.waiting() > Math.max(ownReadAhead, availableFor(Use.FAIRNESS) - readAheadMax);
     }
 
     /**
@@ -357,6 +416,9 @@ public final class MemoryBudget {
      * @param entriesInFlight the messages that rescans are already reading
      */
     int refill(PartitionKey partition, Lane.Id id, int entriesInFlight) {
+        if (id.kind() == Kind.UNSORTED) {
+            return scanSize();
+        }
         int full = (int) Math.ceil(2 * target(id));
         if (id.kind() != Kind.LEVEL || !isInUse(id.kind())) {
             return takesTurns(id) ? turnMessages(id) : full - trackedAhead(partition, id);

@@ -23,6 +23,8 @@ import org.jspecify.annotations.Nullable;
  *  cursor ──▶ lane of its level ──▶ lane of its flow ──▶ lane of its record key ──▶ tracked
  * </pre>
  *
+ * <p>The unsorted lane that an {@link Eviction} leaves takes the place of the cursor until it is empty.
+ *
  * <p>A message skips the stages that it does not need. With key order, if a lane at some stage holds an earlier message
  * of the same record key, the message joins that lane, even if it belongs to another level or flow. Lanes are first in,
  * first out, so the messages of a key are tracked in their order.
@@ -65,7 +67,8 @@ final class MessageIntake {
             return track(message);
         }
         boolean keyOrdered = state.settings().keyOrdered();
-        int firstStage = source == null ? 0 : STAGES.indexOf(source.lane.id.kind()) + 1;
+        int firstStage = source == null ? 0 : STAGES.indexOf(source.lane.id.kind()) + 1; // 0 for an unsorted lane
+        boolean isNew = firstStage == 0;
         int endStage = keyOrdered ? STAGES.size() : state.settings().classifies() ? STAGES.indexOf(Kind.KEY) : 0;
         for (int i = firstStage; i < endStage && message.getDeadLetterTopicId() == 0; i++) {
             endRange();
@@ -81,10 +84,10 @@ final class MessageIntake {
             if (holder != null
                     || (budget.isInUse(kind) && state.lanes.find(partition, id) != null)
                     || budget.overflows(partition, id)) {
-                if (source == null ? budget.cursorsMayFillLanes() : budget.allows(MemoryBudget.Use.DELIVERY)) {
+                if (isNew ? budget.cursorsMayFillLanes() : budget.allows(MemoryBudget.Use.DELIVERY)) {
                     appender.add(partition, id, message, keyOrdered);
                     return true;
-                } else if (holder != null || (source == null && state.lanes.hasReadable(partition, nowMillis))) {
+                } else if (holder != null || (isNew && state.lanes.hasReadable(partition, nowMillis))) {
                     // There is no memory for the lane. Going on would overtake an earlier message of the key, or take
                     // the memory that the partition's lanes need to drain.
                     return false;
@@ -107,7 +110,7 @@ final class MessageIntake {
                 .setTimestampMillis(startsNow ? nowMillis : Math.min(nowMillis, found.getTimestampMillis()));
         if (source != null) {
             Lane.Id lane = source.lane.id;
-            if (lane.kind() != Kind.KEY) {
+            if (lane.kind() == Kind.LEVEL || lane.kind() == Kind.FLOW) {
                 message.setLevel(lane.level());
             }
             if (lane.kind() == Kind.FLOW) {

@@ -15,12 +15,13 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
  * The move of waiting retries from the tracked messages into lanes, which frees their memory. It runs when as many
- * retries have accumulated as the group's read-ahead has messages. A lane has the retries of one level that are due at
+ * retries have accumulated as the group's read-ahead may have messages. A lane has the retries of one level that are due at
  * about the same time, whatever their fairness keys are. When it is due, {@link LanePlanner} reads it like any other
  * lane of that level.
  */
@@ -51,15 +52,23 @@ public final class RetryLanes {
     public void moveIfNeeded() {
         int delayed = state.index().delayedCount();
         unmovedCount = Math.min(unmovedCount, delayed);
-        if (delayed > unmovedCount && delayed - unmovedCount >= new MemoryBudget(state, context).readAhead) {
-            int moved = move();
+        if (delayed > unmovedCount && delayed - unmovedCount >= new MemoryBudget(state, context).readAheadMax) {
+            int moved = move(range -> range.status() == Status.DELAYED);
             unmovedCount = moved >= MESSAGES_MAX ? 0 : delayed - moved;
         }
     }
 
-    private int move() {
+    /**
+     * Also moves the retries that are due, to give back memory. Those that a poll may still acknowledge stay, because a
+     * lane would refuse that acknowledgement, and the job would run again.
+     */
+    void moveAll() {
+        move(range -> !range.acceptsLateAcknowledgement());
+    }
+
+    private int move(Predicate<MessageRange> isSelected) {
         Map<Destination, List<MessageRange>> byDestination = state.ranges.stream()
-                .filter(this::canMove)
+                .filter(isSelected.and(this::canMove))
                 .collect(Collectors.groupingBy(this::destinationOf, LinkedHashMap::new, Collectors.toList()));
         byDestination.values().removeIf(ranges -> MessageRange.countMessages(ranges) < CHUNK_MESSAGES_MIN);
         LaneTable.Appender appender = state.lanes.new Appender(context.nowMillis());
@@ -99,8 +108,10 @@ public final class RetryLanes {
      */
     private boolean canMove(MessageRange range) {
         long keyHash = range.stored.getKeyHash();
-        return range.status() == Status.DELAYED
-                && range.dueMillis() == range.retryAtMillis() // Its time to live does not end first.
+        boolean isRetry = range.status() == Status.DELAYED
+                ? range.dueMillis() == range.retryAtMillis() // Its time to live does not end first.
+                : range.status() == Status.AVAILABLE && range.delivery().getCount() > 0;
+        return isRetry
                 && !range.location().redriven()
                 && state.index().countWithKey(keyHash) <= 1
                 && Stream.of(Kind.LEVEL, Kind.FLOW, Kind.KEY)
@@ -110,7 +121,7 @@ public final class RetryLanes {
     private Destination destinationOf(MessageRange range) {
         long step = Long.highestOneBit(Math.max(
                 1, Math.max(range.delayMillis(), range.retryAtMillis() - context.nowMillis()) / LATENESS_DIVISOR));
-        long retryAtMillis = (range.retryAtMillis() / step + 1) * step;
+        long retryAtMillis = range.status() == Status.DELAYED ? (range.retryAtMillis() / step + 1) * step : Lane.Id.DUE;
         return new Destination(
                 range.partition(),
                 new Lane.Id(Kind.LEVEL, range.stored.getLevel(), "", 0, retryAtMillis),

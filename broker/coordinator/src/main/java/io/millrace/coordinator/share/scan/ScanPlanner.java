@@ -9,6 +9,7 @@ import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.format.StoredShareReset;
+import io.millrace.coordinator.share.lane.Lane;
 import io.millrace.coordinator.share.protocol.MessageLocation;
 import io.millrace.coordinator.share.protocol.ShareEffect;
 import io.millrace.coordinator.share.protocol.ShareEffect.Outcome;
@@ -38,8 +39,8 @@ import java.util.stream.Stream;
 /**
  * The planner of a group's scans, which move its cursors. It scans a partition while consumers ask for its topic and
  * the partition has few deliverable messages. Messages behind a blocked key are not deliverable, so the cursor
- * continues past them. With priorities or fairness keys, it scans to the end of the log. Each cursor has at most one
- * current scan.
+ * continues past them until it can fill the next requests. With priorities or fairness keys, it scans to the end of the
+ * log. Each cursor has at most one current scan.
  *
  * <p>A topic's <i>redrive cursor</i> scans its dead-letter topic, and has three offsets there. An operator has redriven
  * or purged all dead letters below the <i>resolved offset</i>. The redriven ones from the <i>position</i> up to the
@@ -47,7 +48,6 @@ import java.util.stream.Stream;
  */
 public final class ScanPlanner {
     static final int RECORDS_MAX = 2_000;
-    private static final long DEMAND_MILLIS = 30_000;
     /**
      * The runtime limits how many effects run at once, but exempts long polls. A long poll that finds a backlog does
      * use memory. When this many scans are in flight, a new scan is therefore a long poll only if its partition was
@@ -71,12 +71,6 @@ public final class ScanPlanner {
 
     /** The id of each cursor's current scan. Other scans in flight are from before a reset, and are ignored. */
     private final Map<PartitionKey, Long> currentScanIds = new HashMap<>();
-
-    /**
-     * Until when each topic id counts as being consumed. A group without consumers stops scanning, so its backlog stays
-     * in the log and takes no heap.
-     */
-    private final Map<Long, Long> demandUntilMillis = new HashMap<>();
 
     /** The highest log start offsets seen. The search for deleted records runs only when one of them rises. */
     private final Map<PartitionKey, Long> logStarts = new HashMap<>();
@@ -148,7 +142,7 @@ public final class ScanPlanner {
         Set<Long> removed = new TreeSet<>(command.getRemovedTopicIdsList());
         removed.removeIf(id -> cursorsOf(id).isEmpty());
         write(reset.addAllRemovedTopicIds(removed));
-        demandUntilMillis.clear();
+        state.demand.removeTopics(topicId -> true);
         logStarts.clear();
         return reply().setWasReset(ShareReply.WasReset.newBuilder().addAllRemovedTopicIds(removed))
                 .build();
@@ -250,7 +244,7 @@ public final class ScanPlanner {
 
     public void keepScanning(long topicId) {
         if (!cursorsOf(topicId).isEmpty()) {
-            demandUntilMillis.put(topicId, context.nowMillis() + DEMAND_MILLIS);
+            state.demand.renew(topicId);
         }
     }
 
@@ -264,7 +258,7 @@ public final class ScanPlanner {
                 .toList()
                 .forEach(id -> state.write(ShareGroupState.newRecord().setTopicDeleted(id)));
         delay.removeDeleted(isDeleted);
-        demandUntilMillis.keySet().removeIf(isDeleted::test);
+        state.demand.removeTopics(isDeleted);
         logStarts.keySet().removeIf(partition -> isDeleted.test(partition.topicId()));
         idle.removeIf(partition -> isDeleted.test(partition.topicId()));
     }
@@ -380,7 +374,7 @@ public final class ScanPlanner {
             if (hasCapacity
                     && cursor != null
                     && cursor.getPosition() >= 0
-                    && isWanted(key)
+                    && budget.isWanted(key)
                     && inFlight.size() < inFlightMax
                     && context.scansInFlight() < ShareLimits.SCANS_MAX) {
                 lanePlanner.plan(key, budget, !hasDemand(key)).ifPresent(this::start);
@@ -441,21 +435,19 @@ public final class ScanPlanner {
                             ? index.flows.deliverableCount() < 3 * context.limits.readAhead()
                             : index.redrivenCount() < context.limits.readAhead());
         }
-        boolean isLow = index.flows.deliverableCount(key) < budget.partitionReadAhead();
-        return isWanted(key)
+        return budget.needsNewMessages(key)
+                && !hasUnsortedLane(key)
                 && !delay.holds(key, cursor.getPosition())
-                && (budget.cursorsMayFillLanes()
-                        ? isLow || (state.settings().classifies() && hasDemand(key))
-                        : isLow && !state.lanes.hasReadable(key, context.nowMillis()) && !awaitsLane.contains(key));
-    }
-
-    /** Returns whether a partition may be read. With a time to live, messages must expire even without consumers. */
-    private boolean isWanted(PartitionKey key) {
-        return state.settings().ttlMillis() > 0 || hasDemand(key);
+                && !awaitsLane.contains(key);
     }
 
     private boolean hasDemand(PartitionKey key) {
-        return demandUntilMillis.getOrDefault(key.topicId(), 0L) > context.nowMillis();
+        return state.demand.includes(key.topicId());
+    }
+
+    /** Returns whether a cursor must wait, because it would overtake the messages that the group has given back. */
+    private boolean hasUnsortedLane(PartitionKey key) {
+        return state.lanes.find(key, Lane.Id.UNSORTED) != null;
     }
 
     private static PartitionKey cursorKeyOf(ShareEffect.Scan scan) {
@@ -500,6 +492,7 @@ public final class ScanPlanner {
         // moved for this scan, so discarding the result loses nothing.
         if (!isCurrent
                 || cursor == null
+                || hasUnsortedLane(key)
                 || !sourceOf(cursor).equals(scan.partition())
                 || !scan.classification().equals(state.settings().classification())
                 || (!isRedrive && scan.readCommitted() != state.settings().readCommitted())

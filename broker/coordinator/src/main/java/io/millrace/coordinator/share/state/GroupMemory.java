@@ -57,6 +57,8 @@ public final class GroupMemory {
     private final Map<Part, Long> bytesByPart = new EnumMap<>(Part.class);
     private final Map<Part, Long> chargedByPart = new EnumMap<>(Part.class);
     private boolean hasPaidForGroup;
+    private int restrainedMax;
+    private long restrainedUntilMillis;
 
     GroupMemory(ShareGroupState state, ShareContext context) {
         this.state = state;
@@ -144,6 +146,17 @@ public final class GroupMemory {
     /** Returns how many more messages the group may read ahead. */
     public long spareMessages() {
         return context.messageBytes.spare(state.owner()) / MESSAGE_BYTES;
+    }
+
+    /** Limits the group to this many tracked messages for a while, so that other groups can take the rest. */
+    public void restrain(int messagesMax, long untilMillis) {
+        restrainedMax = Math.min(messagesMax(), messagesMax);
+        restrainedUntilMillis = Math.max(restrainedUntilMillis, untilMillis);
+    }
+
+    /** Returns the most messages that the group may track now, however much memory is free. */
+    public int messagesMax() {
+        return context.nowMillis() < restrainedUntilMillis ? restrainedMax : context.limits.groupTrackedMax();
     }
 
     long receiptBytesMax() {

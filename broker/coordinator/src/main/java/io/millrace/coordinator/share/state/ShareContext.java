@@ -109,6 +109,10 @@ public final class ShareContext {
         return FifoQueue.find(group, metadata);
     }
 
+    public int featureLevel() {
+        return metadata.featureLevel();
+    }
+
     public void setMetadata(ClusterMetadata metadata) {
         this.metadata = metadata;
     }

@@ -69,6 +69,7 @@ public final class ShareGroupState {
 
     public final String name;
     public final GroupMemory memory;
+    public final Demand demand;
 
     /**
      * How far the group has scanned each partition. Every message below a position is finished, tracked or in a lane.
@@ -127,6 +128,7 @@ public final class ShareGroupState {
         this.name = name;
         this.context = context;
         this.memory = new GroupMemory(this, context);
+        this.demand = new Demand(context);
     }
 
     public StoredShareGroup header() {
@@ -658,6 +660,7 @@ public final class ShareGroupState {
             counts.merge(message.partition(), (long) message.size(), Long::sum);
         }
         untrack(targets);
+        demand.onFinished(MessageRange.countMessages(targets));
         counts.forEach((partition, count) -> countFinished(partition, outcome, count));
     }
 

@@ -218,9 +218,8 @@ class ShareStateMachineTest {
         IntStream.rangeClosed(1, 12_500).forEach(key -> produce(key, 16)); // too few messages of a key for a lane
         join(Map.of("ordering", "key"));
         assertThat(acquire("a", 1)).containsExactly(0L);
-        assertThat(machine.load().tracked())
-                .as("scanning stops a tenth below the share")
-                .isEqualTo(162_000);
+        while (!acquire("b", 1_000).isEmpty()) {}
+        assertThat(machine.load().tracked()).isEqualTo(180_000);
         failOver();
         caller = new Owner("User:eve", false);
         send(ShareCommands.leave("g", "a"));
@@ -248,9 +247,10 @@ class ShareStateMachineTest {
     @Test
     void failingDeadLetterTopicDoesNotStopTheQueue() {
         stallFirstDeadLetter(30_001, ShareResult.FailureScope.TARGET);
-        for (int i = 0; i < 30; i++) {
+        for (int rejected = 0; rejected < 30_000; ) {
             List<Long> offsets = acquire("a", 1_000);
-            assertThat(offsets).hasSize(1_000);
+            assertThat(offsets).isNotEmpty();
+            rejected += offsets.size();
             send(ShareCommands.settle("g", "a", ShareCommands.leaseAction(PARTITION, offsets, Action.REJECT)));
         }
         assertThat(deadLetters).isEmpty();
