@@ -391,7 +391,9 @@ class WorkQueueTest {
 
         try (QueueConsumer letters = client.queue("failed.fifo", "failed.fifo")) {
             for (int i = 0; i < 2; i++) {
-                var letter = next(letters).record();
+                QueueMessage message = next(letters);
+                message.ack().join();
+                var letter = message.record();
                 assertThat(letter.key()).isEqualTo(Bytes.utf8("k"));
                 assertThat(letter.headers())
                         .extracting(it -> it.key() + "="

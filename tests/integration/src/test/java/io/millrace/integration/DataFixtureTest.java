@@ -37,6 +37,7 @@ import io.millrace.protocol.v1.RecoverPartitionsRequest;
 import io.millrace.protocol.v1.RecoveryAction;
 import io.millrace.protocol.v1.TransactionDescription;
 import io.millrace.protocol.v1.TransactionServiceGrpc;
+import io.millrace.protocol.v1.UpgradeFeaturesRequest;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.StoppedClusters;
@@ -54,6 +55,7 @@ import java.util.Objects;
 import java.util.OptionalDouble;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
@@ -135,6 +137,39 @@ class DataFixtureTest {
                 assertThat(read(client, "recovered", RECOVERED_OFFSET + 1)).containsExactly(RECOVERED_OFFSET + ":kept");
                 assertThat(client.admin().describeTopic("orders").owner()).hasValue(OWNER);
             }
+        }
+    }
+
+    @Test
+    void runningReplicaKeepsEveryIdOnceTheLevelIsRaised(@TempDir Path store) throws IOException {
+        try (EmbeddedCluster cluster =
+                        StoppedClusters.create(Map.of(STORE_URL, store.toUri().toString()));
+                MillraceClient client = cluster.client()) {
+            unzip(fixture(nameOf(6)), StoppedClusters.dataDirectory(cluster));
+            unzip(storeFixture(nameOf(6)), store);
+            cluster.startBroker(1);
+            client.admin().createTopic("unique", 1, 1, Map.of("deduplication.window.ms", "3600000"));
+            client.admin().createTopic("steps.fifo", 1, 1);
+            assertThat(remembersBehindManyRecords(client, "unique")).isFalse();
+            assertThat(client.admin().describeTopic("steps.fifo").configs()).doesNotContainKey("deduplication.header");
+
+            client.call(
+                    AdminServiceGrpc.getUpgradeFeaturesMethod(),
+                    UpgradeFeaturesRequest.newBuilder().setFeatureLevel(7).build());
+
+            Await.until("the window is promised", () -> remembersBehindManyRecords(client, "unique"));
+            assertThat(client.admin().describeTopic("steps.fifo").configs())
+                    .containsEntry("deduplication.header", "sqs:deduplication-id");
+        }
+    }
+
+    private static boolean remembersBehindManyRecords(MillraceClient client, String topic) {
+        String prefix = UUID.randomUUID().toString().substring(0, 8);
+        try (Producer producer = client.newProducer()) {
+            IntStream.rangeClosed(0, 100_000).forEach(i -> {
+                var _ = producer.send(record(topic, "k", prefix + i));
+            });
+            return producer.sendSync(record(topic, "k", prefix + 0)).duplicate();
         }
     }
 

@@ -10,6 +10,8 @@ import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.PurgeShareGroupRequest;
 import io.millrace.protocol.v1.QueueServiceGrpc;
+import io.millrace.protocol.v1.ScheduleMessagesRequest;
+import io.millrace.protocol.v1.SchedulerServiceGrpc;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -206,6 +208,21 @@ class FifoQueueTest extends SqsTestBase {
         send(queue, "g", "2", "delayed");
 
         assertThat(next(queue).body()).isEqualTo("delayed");
+    }
+
+    @Test
+    void messageFromTheSchedulerArrivesAndAWrongTimestampHoldsNothingBack() {
+        String queue = newQueue(Map.of("DelaySeconds", "1"));
+        long wrongMillis = System.currentTimeMillis() + 1_800_000;
+        messages.produce(records(
+                queue,
+                0,
+                value("ahead").toBuilder().setTimestampMillis(wrongMillis).build()));
+        var scheduled = ScheduleMessagesRequest.newBuilder().setTopic(queue);
+        scheduled.addMessagesBuilder().setRecord(value("scheduled")).setDelayMillis(1);
+        var _ = SchedulerServiceGrpc.newBlockingStub(broker.channel()).scheduleMessages(scheduled.build());
+
+        assertThat(List.of(next(queue).body(), next(queue).body())).containsExactly("ahead", "scheduled");
     }
 
     @Test
