@@ -92,8 +92,9 @@ public record DeadLetterHeaders(String group, String topic, int partition, long 
      *
      * @param original the source of the key and the value, or null for a record with only headers
      * @param copiesHeaders whether the original headers come first, without those of an earlier failure
+     * @param timestampMillis {@link RecordBatch#NO_TIMESTAMP} for the time of the write
      */
-    StoredRecord inKafkaFormat(@Nullable StoredRecord original, boolean copiesHeaders) {
+    StoredRecord inKafkaFormat(@Nullable StoredRecord original, boolean copiesHeaders, long timestampMillis) {
         String message = reason.equals("rejected")
                 ? "Offset rejected by client."
                 : reason.endsWith("with no retries left") ? "Offset delivery count exceeded the threshold." : reason;
@@ -108,7 +109,7 @@ public record DeadLetterHeaders(String group, String topic, int partition, long 
         }
         return new StoredRecord(
                 0,
-                RecordBatch.NO_TIMESTAMP,
+                timestampMillis,
                 original == null ? null : original.key(),
                 original == null ? null : original.value(),
                 headers);

@@ -1,5 +1,7 @@
 package io.millrace.coordinator.share;
 
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.coordinator.share.state.TopicPolicies;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.share.protocol.MessageLocation;
 import io.millrace.coordinator.share.protocol.ShareEffect;
@@ -147,6 +149,10 @@ final class DeadLetterWriter {
             List<MessageReader.Outcome> records) {
         List<StoredRecord> letters = new ArrayList<>();
         Set<MessageLocation> lost = new HashSet<>();
+        // As in SQS, a dead letter keeps its age in a standard queue, and starts a new retention period in a FIFO queue.
+        boolean keepsAge = topics.find(target.topicId())
+                .filter(queue -> TopicPolicies.isSqsQueue(queue) && !queue.name().endsWith(".fifo"))
+                .isPresent();
         for (int i = 0; i < records.size(); i++) {
             ShareEffect.FailedMessage message = effect.messages().get(i);
             MessageLocation at = message.location();
@@ -167,11 +173,11 @@ final class DeadLetterWriter {
                         effect.namedTopic().isEmpty()
                                 ? headers.addTo(found.record())
                                 : headers.inKafkaFormat(
-                                        effect.copiesRecords() ? found.record() : null, effect.copiesHeaders()));
+                                        effect.copiesRecords() ? found.record() : null, effect.copiesHeaders(), keepsAge ? found.record().timestampMillis() : RecordBatch.NO_TIMESTAMP));
             } else {
                 lost.add(at);
                 if (!effect.namedTopic().isEmpty()) {
-                    letters.add(headers.inKafkaFormat(null, false));
+                    letters.add(headers.inKafkaFormat(null, false, RecordBatch.NO_TIMESTAMP));
                 }
             }
         }

@@ -1,5 +1,12 @@
 package io.millrace.coordinator.share;
 
+import java.util.OptionalInt;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.TreeSet;
+import java.util.TreeMap;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.ClusterMetadata;
 import com.google.common.collect.Iterables;
 import io.millrace.common.memory.MemoryPool;
 import io.millrace.controller.metadata.FeatureRange;
@@ -79,6 +86,8 @@ final class ShareSimulation {
         RESCAN_SKIPS_A_RECORD(Scenario.LANES),
         LANES_IGNORE_KEYS(Scenario.LANES),
         DOES_NOT_STORE_EVICTIONS(Scenario.EVICTIONS),
+        IGNORES_RETENTION_GROUPS(Scenario.KAFKA_DEFAULTS),
+        IGNORES_SKIPPED_RECORDS(Scenario.NAMED_LATER),
         OPENS_NO_LANES(Scenario.BLOCKED_KEY),
         KEEPS_RETRIES_TRACKED(Scenario.FAILING_TENANTS),
         RETRY_KEEPS_ITS_PLACE(Scenario.ENDLESS_RETRIES),
@@ -97,6 +106,10 @@ final class ShareSimulation {
 
     enum Scenario {
         PLAIN,
+        /** A group with Kafka's defaults finds a backlog in a topic that deletes finished messages. */
+        KAFKA_DEFAULTS,
+        /** Like KAFKA_DEFAULTS, but the topic gets that setting after the group has skipped and discarded jobs. */
+        NAMED_LATER,
         /** Bursts with levels and tenants. The settings change, and an expression's result differs between reads. */
         LANES,
         /** Like LANES, and with polls that choose and change the durations of their leases. */
@@ -173,6 +186,9 @@ final class ShareSimulation {
     /** The deliveries that only postponements have made possible. */
     int postponedBeyondRetries;
 
+    /** Whether the topic deletes finished messages, as far as the current coordinator can know. */
+    private boolean deletesFinished = true;
+
     private int polls;
     private boolean areRetriesEndless;
     private long pausedAtMillis = Long.MAX_VALUE;
@@ -194,9 +210,9 @@ final class ShareSimulation {
         this.bug = bug;
         this.areRetriesEndless = scenario == Scenario.ENDLESS_RETRIES;
         this.network = new SimulatedNetwork(seed);
-        this.ordered = network.chance(0.7) || scenario == Scenario.BLOCKED_KEY;
+        this.ordered = (network.chance(0.7) && scenario != Scenario.NAMED_LATER) || scenario == Scenario.BLOCKED_KEY;
         int trackedMax = switch (scenario) {
-            case PLAIN -> 30;
+            case PLAIN, KAFKA_DEFAULTS, NAMED_LATER -> 30;
             case LANES, OPERATIONS, POLLS -> network.pick(List.of(30, 80, TRACKED_MAX));
             case BLOCKED_KEY, FAILING_TENANTS, ENDLESS_RETRIES, EVICTIONS -> TRACKED_MAX;
         };
@@ -269,6 +285,10 @@ final class ShareSimulation {
         } else if (scenario == Scenario.ENDLESS_RETRIES) {
             group.putOverrides("max.retries", "unlimited").putOverrides("retry.backoff.ms", "0");
             IntStream.range(0, ENDLESS_JOBS).forEach(i -> produce(FAILING_KEY_MIN + i));
+        } else if (scenario == Scenario.KAFKA_DEFAULTS || scenario == Scenario.NAMED_LATER) {
+            group.putOverrides("defaults", "kafka");
+            IntStream.range(0, network.pick(List.of(0, 20))).forEach(i -> produce());
+            coordinator.metadata = this::metadataAtLoad;
         } else if (scenario != Scenario.PLAIN) {
             group.putAllOverrides(randomFairness());
             network.faultEvery(
@@ -345,6 +365,7 @@ final class ShareSimulation {
                         message.processed
                                 || message.deadLettered
                                 || message.key == BLOCKED_KEY
+                                || scenario == Scenario.NAMED_LATER
                                 || (message.skipped && !message.failed),
                         message,
                         "was lost, or made no progress")));
@@ -362,13 +383,28 @@ final class ShareSimulation {
         other.add(MemoryPool.EXEMPT, (isFull ? pool.limit() : 0) - other.used());
     }
 
-    /** Checks that retention.share.groups could delete only finished messages. */
+    private ClusterMetadata metadataAtLoad() {
+        deletesFinished = scenario == Scenario.KAFKA_DEFAULTS || network.nowMillis() > 3_000;
+        boolean isNamed = deletesFinished && bug != Bug.IGNORES_RETENTION_GROUPS;
+        var settings = new TreeMap<String, String>(isNamed ? Map.of("retention.share.groups", GROUP) : Map.of());
+        var topic = new TopicMetadata("t", TOPIC, new UUID(0, TOPIC), 1, List.of(List.of(1), List.of(1)), settings);
+        var topics = new TreeMap<>(Map.of("t", topic));
+        return new ClusterMetadata(
+                Optional.empty(), 0, OptionalInt.empty(), new TreeMap<>(), new TreeSet<>(), topics, TOPIC);
+    }
+
+    /** Checks that a job could be deleted only after an acknowledgement, a dead letter, a purge or a reset. */
     private void checkRetention() {
-        for (int i = 0; i < starts.length && coordinator.isLoaded(); i++) {
+        for (int i = 0; i < starts.length && coordinator.isLoaded() && deletesFinished; i++) {
             PartitionKey partition = new PartitionKey(TOPIC, i);
+            var query = bug == Bug.IGNORES_SKIPPED_RECORDS
+                    ? ShareCommands.findFinished(GROUP, partition)
+                    : ShareCommands.findReaders(partition);
             // The reply waits for the commit of the state that it has seen, such as a purge.
-            coordinator.handle(ShareCommands.findFinished(GROUP, partition).build(), reply -> {
-                long offset = reply.getFinished().getOffsetsOrDefault(0, 0);
+            coordinator.handle(query.build(), reply -> {
+                long offset = reply.getReaders().containsReaders(0)
+                        ? reply.getReaders().getReadersOrThrow(0).getOffset()
+                        : reply.getFinished().getOffsetsOrDefault(0, 0);
                 logOf(partition, offset).stream()
                         .limit(offset % RANGE)
                         .forEach(message -> check(
@@ -815,7 +851,7 @@ final class ShareSimulation {
                     .toList();
             return new ShareResult.Scanned(GROUP, scan.id(), found, offsets.get(offsets.size() - 1) + 1, 0);
         }
-        long from = Math.max(0, scan.offset());
+        long from = scan.offset() == ShareEffect.LATEST ? logOf(scan.partition(), 0).size() : Math.max(0, scan.offset());
         var found = logOf(scan.partition(), from).stream()
                 .skip(from % RANGE)
                 .limit(scan.offset() < 0 ? 0 : scan.recordsMax())

@@ -124,6 +124,18 @@ class ShareSimulationTest {
     }
 
     @ParameterizedTest
+    @EnumSource(names = {"KAFKA_DEFAULTS", "NAMED_LATER"})
+    @Tag("seeds")
+    void kafkaDefaultsLetNoUnfinishedJobBeDeleted(Scenario scenario) {
+        for (int seed : Scale.CURRENT.seeds(50)) {
+            ShareSimulation simulation = new ShareSimulation(seed, scenario, ShareSimulation.Bug.NONE);
+            assertThatCode(() -> simulation.run(/* withResets= */ false))
+                    .as("seed %d", seed)
+                    .doesNotThrowAnyException();
+        }
+    }
+
+    @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     @Tag("mutants")
     void aPlantedBugIsCaught(ShareSimulation.Bug bug) {

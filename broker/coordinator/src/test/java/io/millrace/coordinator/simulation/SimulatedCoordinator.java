@@ -1,5 +1,6 @@
 package io.millrace.coordinator.simulation;
 
+import java.util.function.Supplier;
 import com.google.protobuf.Message;
 import io.millrace.common.memory.MemoryPool;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -52,11 +53,14 @@ public final class SimulatedCoordinator<C, R, P extends Message> {
     private final List<Stored> log = new ArrayList<>();
     private @Nullable Leader leader;
     private @Nullable Leader deposed;
-    private ClusterMetadata metadata = ClusterMetadata.EMPTY;
     private @Nullable MemoryPool pool;
     private double strayWriteRate;
     private int truncated;
     public int failovers;
+
+    /** The metadata that each new coordinator gets when it has loaded the log. */
+    public Supplier<ClusterMetadata> metadata = () -> ClusterMetadata.EMPTY;
+
 
     /**
      * @param bug the bug that applies to this coordinator
@@ -250,7 +254,7 @@ public final class SimulatedCoordinator<C, R, P extends Message> {
                 capacity.join(pool);
             }
         }
-        StateChange<R, P> resumed = next.machine.metadataChanged(metadata, network.nowMillis());
+        StateChange<R, P> resumed = next.machine.metadataChanged(metadata.get(), network.nowMillis());
         apply(
                 next,
                 bug.forgetsEffectsInFailover() ? new StateChange<>(resumed.records(), resumed.completions()) : resumed);
@@ -263,7 +267,7 @@ public final class SimulatedCoordinator<C, R, P extends Message> {
 
     /** Sets the feature level that the next coordinators see. The topic ids 1 and 2 then count as deleted. */
     public void setFeatureLevel(int level) {
-        metadata = metadataAt(level);
+        metadata = () -> metadataAt(level);
     }
 
     /** Returns the metadata of a cluster without brokers and topics. */

@@ -92,9 +92,33 @@ public final class ShareAdminApi {
         backend.requireGroup(caller, Operation.DESCRIBE, request.getGroup());
         return backend.coordinators(caller)
                 .describe(request.getGroup(), backend.deadline(caller))
+                .thenCompose(group -> withoutExpired(request.getGroup(), group, caller))
                 .thenComposeAsync(
                         group -> describe(request.getGroup(), group, request.getIncludeOldestAge(), caller),
                         Tenant.current().on(backend.executor()));
+    }
+
+    /**
+     * Finishes the expired messages of an SQS queue, so that a longer retention period does not bring them back.
+     * Requires {@code ALTER_CONFIGS} on the queue's topic.
+     */
+    public CompletionStage<Void> finishExpired(String queue, RequestContext caller) {
+        access.require(caller, Operation.ALTER_CONFIGS, Resource.topic(queue));
+        return backend.coordinators(caller)
+                .describeOr(ShareReply.Described.getDefaultInstance(), queue, backend.deadline(caller))
+                .thenCompose(group -> withoutExpired(queue, group, caller))
+                .thenAccept(group -> {});
+    }
+
+    private CompletionStage<ShareReply.Described> withoutExpired(
+            String name, ShareReply.Described group, RequestContext caller) {
+        return backend.topics()
+                .metadata()
+                .topic(name)
+                .filter(queue -> group.hasExpiredBeforeMillis())
+                .map(queue -> ExpiredOffsets.skip(
+                        queue, group, backend.reader(caller), backend.coordinators(caller), backend.deadline(caller)))
+                .orElseGet(() -> CompletableFuture.completedFuture(group));
     }
 
     /**

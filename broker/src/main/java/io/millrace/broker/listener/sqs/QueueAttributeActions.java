@@ -190,6 +190,11 @@ final class QueueAttributeActions {
                                 ? changeGroup(name, attributes, call)
                                 : CompletableFuture.completedFuture(null),
                         executor)
+                .thenComposeAsync(
+                        done -> attributes.topicSettings().containsKey("retention.ms")
+                                ? apis.queues().admin().finishExpired(name, call.caller())
+                                : CompletableFuture.completedFuture(null),
+                        executor)
                 .thenComposeAsync(done -> apis.admin().alterTopic(change.build(), call.caller()), executor)
                 .thenApply(altered -> SqsAction.NO_RESULT);
     }

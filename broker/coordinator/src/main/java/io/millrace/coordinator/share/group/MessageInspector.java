@@ -1,5 +1,6 @@
 package io.millrace.coordinator.share.group;
 
+import io.millrace.coordinator.share.state.SafeDefaults;
 import static io.millrace.coordinator.share.protocol.ShareMessages.reply;
 
 import io.millrace.coordinator.format.ShareCommand;
@@ -22,11 +23,13 @@ import java.util.function.UnaryOperator;
 /** The read-only queries about the messages of one group. They take linear time in the number of tracked messages. */
 final class MessageInspector {
     private final ShareGroupState state;
+    private final SafeDefaults defaults;
     private final UnaryOperator<String> clientIds;
 
     /** @param clientIds maps a member id to the consumer's name, or to an empty string */
-    MessageInspector(ShareGroupState state, UnaryOperator<String> clientIds) {
+    MessageInspector(ShareGroupState state, SafeDefaults defaults, UnaryOperator<String> clientIds) {
         this.state = state;
+        this.defaults = defaults;
         this.clientIds = clientIds;
     }
 
@@ -49,7 +52,7 @@ final class MessageInspector {
                 .setScanned(cursor.getPosition() > offset)
                 .setFilter(state.settings().filter())
                 .setReadCommitted(state.settings().readCommitted())
-                .setDiscards(!state.settings().deadLetters())
+                .setDiscards(!defaults.writesDeadLetters(partition.topicId()))
                 .setDeadLettered(cursor.getDeadLettered())
                 .setRedrive(redrive);
         state.lanes

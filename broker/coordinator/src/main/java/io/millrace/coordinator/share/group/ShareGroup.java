@@ -1,5 +1,6 @@
 package io.millrace.coordinator.share.group;
 
+import io.millrace.coordinator.share.state.SafeDefaults;
 import static io.millrace.coordinator.share.protocol.ShareMessages.rejected;
 import static io.millrace.coordinator.share.protocol.ShareMessages.reply;
 
@@ -109,6 +110,8 @@ final class ShareGroup {
     private final EvictionPolicy eviction;
     private final QueueRules queueRules;
     final DeadLetterPlanner deadLetters;
+    private final SafeDefaults defaults;
+    private final MessageExpiry expiry;
 
     /** What this group has added to each capacity, and must subtract when it is deleted. */
     private final Map<Capacity, Integer> charged = new HashMap<>();
@@ -147,6 +150,8 @@ final class ShareGroup {
         this.eviction = new EvictionPolicy(state, context, retries);
         this.queueRules = new QueueRules(state, context);
         this.deadLetters = new DeadLetterPlanner(state, context);
+        this.defaults = new SafeDefaults(state, context);
+        this.expiry = new MessageExpiry(state, context, scans);
     }
 
     void onLoaded() {
@@ -160,7 +165,11 @@ final class ShareGroup {
 
     void onResult(ShareResult result) {
         switch (result) {
-            case ShareResult.Scanned scanned -> scans.onScanned(scanned);
+            case ShareResult.Scanned scanned -> {
+                long lastSequence = state.lastSequence();
+                scans.onScanned(scanned);
+                expiry.onTracked(lastSequence);
+            }
             case ShareResult.StoreUnavailable outage -> scans.onStoreUnavailable(outage);
             case ShareResult.Postponed postponed -> {
                 postponedScans.add(postponed.effectId());
@@ -386,8 +395,9 @@ final class ShareGroup {
         return reply;
     }
 
-    void removeDeletedTopics(LongPredicate isDeleted) {
+    void onMetadataChanged(LongPredicate isDeleted) {
         scans.removeDeleted(isDeleted);
+        expiry.onMetadataChanged();
     }
 
     /** Returns when {@link #expire} has work to do. The periodic check also restarts scans that a limit held back. */
@@ -407,6 +417,7 @@ final class ShareGroup {
 
     void expire() {
         if (isActive()) {
+            expiry.sweep();
             leases.expire();
         }
         if (checkAtMillis <= context.nowMillis()) {
@@ -418,6 +429,7 @@ final class ShareGroup {
                 eviction.check();
                 lanePlanner.checkAll();
                 leases.storeRemainingTimes();
+                defaults.completeCursors();
             }
             backlog = isActive() ? BacklogReport.of(state, context.nowMillis()) : BacklogReport.EMPTY;
             isFull = isActive() && new MemoryBudget(state, context).isFull();
@@ -534,7 +546,7 @@ final class ShareGroup {
 
     MessageInspector inspector() {
         return new MessageInspector(
-                state, id -> members.containsKey(id) ? members.get(id).clientId() : "");
+                state, defaults, id -> members.containsKey(id) ? members.get(id).clientId() : "");
     }
 
     private boolean isPaused() {
@@ -550,6 +562,11 @@ final class ShareGroup {
                 .setDeadLetterTopic(state.settings().deadLetterTopic());
     }
 
+    ShareReply describe(ShareCommand.Describe command, int brokerId) {
+        expiry.skip(command.getFirstUnexpired());
+        return describe(brokerId);
+    }
+
     ShareReply describe(int brokerId) {
         BacklogReport report = BacklogReport.of(state, context.nowMillis());
         var described = ShareReply.Described.newBuilder()
@@ -562,6 +579,7 @@ final class ShareGroup {
                 .setMemoryFull(new MemoryBudget(state, context).isFull())
                 .addAllExpressionFailures(scans.failedExpressions.describe())
                 .setCoordinator(brokerId);
+        expiry.cutoffMillis().ifPresent(described::setExpiredBeforeMillis);
         state.cursors.keySet().stream().map(PartitionKey::topicId).distinct().forEach(described::addTopicIds);
 
         Map<String, Integer> leased = new HashMap<>();

@@ -1,5 +1,7 @@
 package io.millrace.coordinator.share.group;
 
+import io.millrace.coordinator.share.state.SafeDefaults;
+import io.millrace.coordinator.share.state.TopicPolicies;
 import static io.millrace.coordinator.share.protocol.ShareMessages.rejected;
 import static io.millrace.coordinator.share.protocol.ShareMessages.reply;
 
@@ -203,7 +205,7 @@ public final class ShareStateMachine
                         : decide(command, group -> group.acquire(command.getAcquire()));
             case SETTLE -> decide(command, group -> group.settle(command));
             case ALTER -> alter(command);
-            case DESCRIBE -> decide(command, group -> group.describe(brokerId));
+            case DESCRIBE -> decide(command, group -> group.describe(command.getDescribe(), brokerId));
             case DELETE ->
                 withGroup(
                         command,
@@ -371,7 +373,7 @@ public final class ShareStateMachine
     }
 
     private ShareReply findReaders(ReaderSearch search) {
-        groups.values().forEach(group -> ShareReaders.add(group.state, search));
+        groups.values().forEach(group -> ShareReaders.add(group.state, new SafeDefaults(group.state, context), search));
         return reply().setReaders(search.result()).build();
     }
 
@@ -481,10 +483,11 @@ public final class ShareStateMachine
         isTopicName = metadata.topics()::containsKey;
         context.setRole(metadata.role());
         context.setGaps(metadata.offsetGaps());
+        context.setPolicies(new TopicPolicies(metadata));
         context.setMetadata(metadata);
         for (ShareGroup group : groups.values()) {
             if (!group.state.damaged()) {
-                group.removeDeletedTopics(isDeleted);
+                group.onMetadataChanged(isDeleted);
                 group.advance();
                 index.update(group);
             }

@@ -1,5 +1,6 @@
 package io.millrace.coordinator.share.lease;
 
+import io.millrace.coordinator.share.state.SafeDefaults;
 import io.millrace.coordinator.filter.ExpressionError;
 import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.coordinator.share.protocol.MessageLocation;
@@ -39,6 +40,7 @@ public final class DeadLetterPlanner {
 
     private final ShareGroupState state;
     private final ShareContext context;
+    private final SafeDefaults defaults;
 
     /**
      * The write number of each attempt in flight, by effect id. A write has at most one attempt at a time. The map is
@@ -52,6 +54,7 @@ public final class DeadLetterPlanner {
     public DeadLetterPlanner(ShareGroupState state, ShareContext context) {
         this.state = state;
         this.context = context;
+        this.defaults = new SafeDefaults(state, context);
     }
 
     public void startWrites() {
@@ -59,12 +62,13 @@ public final class DeadLetterPlanner {
         failuresByNumber.keySet().retainAll(index.writingByNumber.keySet());
         index.setDeadLettersFailing(!failuresByNumber.isEmpty());
         if (!state.settings().deadLetters()) {
-            state.finish(
-                    index.failedBySource.values().stream()
-                            .flatMap(Set::stream)
-                            .filter(message -> !hasFailedInFilter(message))
-                            .toList(),
-                    ShareEffect.Outcome.DISCARDED);
+            List<MessageRange> discarded = index.failedBySource.values().stream()
+                    .filter(failed -> !defaults.writesDeadLetters(failed.first().stored.getTopicId()))
+                    .flatMap(Set::stream)
+.filter(message -> !hasFailedInFilter(message))
+                    .toList();
+            defaults.onDiscard(discarded);
+            state.finish(discarded, ShareEffect.Outcome.DISCARDED);
         }
         if (!index.failedBySource.isEmpty()) {
             commitIntents(index);
@@ -72,19 +76,21 @@ public final class DeadLetterPlanner {
         Set<Long> inFlight = Set.copyOf(numbersByEffect.values());
         index.writingByNumber.forEach((number, writing) -> {
             if (!inFlight.contains(number)) {
+                long topicId = writing.first().stored.getTopicId();
+                defaults.onDeadLetters(topicId, writing);
                 long effectId = context.nextEffectId();
                 numbersByEffect.put(effectId, number);
                 context.effects.add(new ShareEffect.WriteDeadLetters(
                         state.name,
                         effectId,
-                        writing.first().stored.getTopicId(),
+                        topicId,
                         writeOf(writing.first()),
                         writing.stream().map(DeadLetterPlanner::describe).toList(),
                         state.consumer(),
                         writing.stream().mapToLong(this::chargedBytes).sum(),
                         state.settings().deadLetterTopic(),
-                        state.settings().copiesDeadLetters(),
-                        state.settings().copiesDeadLetterHeaders(),
+                        defaults.copiesRecords(topicId),
+                        defaults.copiesHeaders(topicId),
                         state.deadLetterAuthor().orElseGet(state::assumedAuthor),
                         state.deadLetterAuthor().isEmpty()));
             }

@@ -119,7 +119,7 @@ public record ShareSettings(
     private static final Setting<String> ORDERING =
             define("ordering", null, oneOf("none", "key"), "none", "Whether each key is delivered in order.");
     private static final Setting<String> START = define(
-            "auto.offset.reset", "share.auto.offset.reset", POSITION, "earliest", "Where the group starts in a topic.");
+            "auto.offset.reset", "share.auto.offset.reset", POSITION, "earliest", "Where the group starts in a topic. In one with retention.share.groups, the default is always earliest.");
     private static final Setting<String> ISOLATION = define(
             "isolation.level",
             "share.isolation.level",
@@ -131,7 +131,8 @@ public record ShareSettings(
             null,
             FLAG,
             "true",
-            "With false, dead letters are discarded, unless dead.letter.topic is set.");
+            "With false, dead letters are discarded, unless dead.letter.topic is set. For a topic with"
+                    + " retention.share.groups, the default is always true.");
     private static final Setting<String> DEAD_LETTER_TOPIC = define(
             NAMED_TOPIC,
             "errors.deadletterqueue.topic.name",
@@ -148,13 +149,15 @@ public record ShareSettings(
             "errors.deadletterqueue.copy.record.enable",
             FLAG,
             "false",
-            "Whether a record in dead.letter.topic has the original key and value.");
+            "Whether a record in dead.letter.topic has the original key and value. For a topic with"
+                    + " retention.share.groups, the default is true.");
     private static final Setting<Boolean> DEAD_LETTER_HEADERS = define(
             "dead.letter.headers",
             null,
             FLAG,
             "false",
-            "Whether a record in dead.letter.topic has the original headers, key and value. Needs feature level 6.");
+            "Whether a record in dead.letter.topic has the original headers, key and value. Needs feature level 6."
+                    + " For a topic with retention.share.groups, the default is the value of dead.letter.copy.");
     private static final Setting<Boolean> RENEWABLE = define(
             "lease.renewable",
             "share.renew.acknowledge.enable",

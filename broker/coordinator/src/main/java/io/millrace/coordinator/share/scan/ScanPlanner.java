@@ -1,5 +1,6 @@
 package io.millrace.coordinator.share.scan;
 
+import io.millrace.coordinator.share.state.SafeDefaults;
 import static io.millrace.coordinator.share.protocol.ShareMessages.rejected;
 import static io.millrace.coordinator.share.protocol.ShareMessages.reply;
 
@@ -200,7 +201,7 @@ public final class ScanPlanner {
                     : StoredCursor.newBuilder().setTopicId(topicId).setPartition(partition);
             Long offset = start.getOffsetsMap().get(partition);
             if (offset != null) {
-                reset.addCursors(cursor.setPosition(offset < 0 ? ShareEffect.UNDECIDED : offset));
+                reset.addCursors(cursor.setPosition(offset < 0 ? ShareEffect.UNDECIDED : offset).setSkippedEnd(0));
             } else if (known == null) {
                 reset.addCursors(cursor.setPosition(unnamed));
             }
@@ -261,6 +262,21 @@ public final class ScanPlanner {
         state.demand.removeTopics(isDeleted);
         logStarts.keySet().removeIf(partition -> isDeleted.test(partition.topicId()));
         idle.removeIf(partition -> isDeleted.test(partition.topicId()));
+    }
+
+    /** Finishes the messages below an offset that are in lanes or have not been scanned, because they have expired. */
+    public void skipExpired(PartitionKey key, long firstUnexpired) {
+        while (state.lanes.startOffset(key, firstUnexpired) < firstUnexpired) {
+            lanePlanner.dropBelow(key, firstUnexpired);
+        }
+        StoredCursor cursor = state.cursors.get(key);
+        long position = cursor == null ? ShareEffect.UNDECIDED : cursor.getPosition();
+        if (cursor != null && position < firstUnexpired && (position >= 0 || position == ShareEffect.EARLIEST)) {
+            state.write(cursor.toBuilder().setPosition(firstUnexpired));
+            currentScanIds.remove(key);
+            long skipped = position < 0 ? 0 : context.gaps().apply(key).countOffsets(position, firstUnexpired);
+            state.countFinished(key, Outcome.LOST, skipped);
+        }
     }
 
     /** Redrives or purges all unresolved dead letters of a topic below an offset. */
@@ -501,6 +517,9 @@ public final class ScanPlanner {
         }
         if (result.nextOffset() == scan.offset()) {
             idle.add(key);
+        } else if (scan.offset() < 0) {
+            state.write(new SafeDefaults(state, context).started(cursor, result.nextOffset()));
+            return;
         }
         Set<Long> redriven = new HashSet<>(cursor.getRedrivenOffsetsList());
         long next = track(

@@ -52,6 +52,8 @@ public final class ShareContext {
 
     private ClusterMetadata metadata = ClusterMetadata.EMPTY;
 
+    private TopicPolicies policies = TopicPolicies.NONE;
+
     /** Unlike {@link #scans}, it includes the scans of deleted groups, which still occupy the runtime. */
     int scansInFlight;
 
@@ -115,6 +117,14 @@ public final class ShareContext {
 
     public void setMetadata(ClusterMetadata metadata) {
         this.metadata = metadata;
+    }
+
+    public TopicPolicies policies() {
+        return policies;
+    }
+
+    public void setPolicies(TopicPolicies policies) {
+        this.policies = policies;
     }
 
     public int scansInFlight() {

@@ -101,6 +101,12 @@ public final class ShareCommands {
         return command(group).setDescribe(ShareCommand.Describe.getDefaultInstance());
     }
 
+    public static ShareCommand.Builder findReaders(PartitionKey partition) {
+        ShareCommand.Builder command = ShareCommand.newBuilder();
+        command.getFindReadersBuilder().addQueriesBuilder().setPartition(CommonMessages.encode(partition));
+        return command;
+    }
+
     public static ShareCommand.Builder findFinished(String group, PartitionKey partition) {
         ShareCommand.Builder command = ShareCommand.newBuilder();
         command.getFindFinishedBuilder()

@@ -1,0 +1,70 @@
+package io.millrace.requests.share;
+
+import static io.millrace.coordinator.share.protocol.ShareMessages.command;
+
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.share.ShareCoordinatorClient;
+import io.millrace.coordinator.transfer.PartitionReader;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.PartitionKey;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.IntStream;
+
+/**
+ * The lookup of the expired messages of an SQS queue that its group has not scanned, or keeps in lanes. The coordinator
+ * does not know their timestamps, and would wake the partitions of idle queues if it looked them up periodically.
+ */
+final class ExpiredOffsets {
+    private ExpiredOffsets() {}
+
+    /** Lets a described group skip its expired messages, and returns its description after that. */
+    static CompletionStage<ShareReply.Described> skip(
+            TopicMetadata queue,
+            ShareReply.Described group,
+            PartitionReader reader,
+            ShareCoordinatorClient coordinators,
+            long deadlineMillis) {
+        OptionalLong cutoff = OptionalLong.of(group.getExpiredBeforeMillis());
+        Map<Integer, Long> firstUnexpired = new ConcurrentHashMap<>();
+        CompletableFuture<?>[] lookups = IntStream.range(0, queue.partitionCount())
+                .mapToObj(partition -> reader.offsets(new PartitionKey(queue.id(), partition), cutoff)
+                        .thenAccept(log -> {
+                            if (firstUnexpired(log) > log.logStartOffset()) {
+                                firstUnexpired.put(partition, firstUnexpired(log));
+                            }
+                        })
+                        .toCompletableFuture())
+                .toArray(CompletableFuture<?>[]::new);
+        // An unavailable partition does not fail a description.
+        return CompletableFuture.allOf(lookups).exceptionally(unavailable -> null).thenCompose(done -> {
+            group.getPartitionsList().stream()
+                    .filter(progress -> progress.getPartition().getTopicId() == queue.id())
+                    .map(ShareReply.PartitionProgress::getSummary)
+                    .forEach(it -> firstUnexpired.computeIfPresent(
+                            it.getPartition(), (partition, first) -> first > it.getStartOffset() ? first : null));
+            if (firstUnexpired.isEmpty()) {
+                return CompletableFuture.completedFuture(group);
+            }
+            ShareCommand.Builder describe = command(queue.name());
+            describe.getDescribeBuilder()
+                    .getFirstUnexpiredBuilder()
+                    .putAllOffsets(firstUnexpired)
+                    .getTopicBuilder()
+                    .setName(queue.name())
+                    .setId(queue.id())
+                    .setPartitions(queue.partitionCount());
+            return coordinators.send(describe, deadlineMillis).thenApply(ShareReply::getDescribed);
+        });
+    }
+
+    private static long firstUnexpired(PartitionReply.Offsets log) {
+        return Math.min(
+                log.lastStableOffset(), log.atTimestamp().map(it -> it.offset()).orElse(Long.MAX_VALUE));
+    }
+}
