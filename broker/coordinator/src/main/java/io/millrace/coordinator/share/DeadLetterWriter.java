@@ -1,11 +1,10 @@
 package io.millrace.coordinator.share;
 
-import io.millrace.protocol.record.RecordBatch;
-import io.millrace.coordinator.share.state.TopicPolicies;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.share.protocol.MessageLocation;
 import io.millrace.coordinator.share.protocol.ShareEffect;
 import io.millrace.coordinator.share.protocol.ShareResult;
+import io.millrace.coordinator.share.state.TopicPolicies;
 import io.millrace.coordinator.transfer.BackgroundAccess;
 import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.coordinator.transfer.TopicResolver;
@@ -18,6 +17,7 @@ import io.millrace.node.security.quota.RateQuota;
 import io.millrace.node.security.quota.Throttle;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
@@ -149,9 +149,11 @@ final class DeadLetterWriter {
             List<MessageReader.Outcome> records) {
         List<StoredRecord> letters = new ArrayList<>();
         Set<MessageLocation> lost = new HashSet<>();
-        // As in SQS, a dead letter keeps its age in a standard queue, and starts a new retention period in a FIFO queue.
+        // As in SQS, a dead letter keeps its age in a standard queue, and starts a new retention period in a FIFO
+        // queue.
         boolean keepsAge = topics.find(target.topicId())
-                .filter(queue -> TopicPolicies.isSqsQueue(queue) && !queue.name().endsWith(".fifo"))
+                .filter(queue ->
+                        TopicPolicies.isSqsQueue(queue) && !queue.name().endsWith(".fifo"))
                 .isPresent();
         for (int i = 0; i < records.size(); i++) {
             ShareEffect.FailedMessage message = effect.messages().get(i);
@@ -173,7 +175,9 @@ final class DeadLetterWriter {
                         effect.namedTopic().isEmpty()
                                 ? headers.addTo(found.record())
                                 : headers.inKafkaFormat(
-                                        effect.copiesRecords() ? found.record() : null, effect.copiesHeaders(), keepsAge ? found.record().timestampMillis() : RecordBatch.NO_TIMESTAMP));
+                                        effect.copiesRecords() ? found.record() : null,
+                                        effect.copiesHeaders(),
+                                        keepsAge ? found.record().timestampMillis() : RecordBatch.NO_TIMESTAMP));
             } else {
                 lost.add(at);
                 if (!effect.namedTopic().isEmpty()) {

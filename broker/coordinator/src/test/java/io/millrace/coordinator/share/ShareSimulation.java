@@ -1,15 +1,10 @@
 package io.millrace.coordinator.share;
 
-import java.util.OptionalInt;
-import java.util.Optional;
-import java.util.UUID;
-import java.util.TreeSet;
-import java.util.TreeMap;
-import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.controller.metadata.ClusterMetadata;
 import com.google.common.collect.Iterables;
 import io.millrace.common.memory.MemoryPool;
+import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareCommand.Action;
 import io.millrace.coordinator.format.ShareReply;
@@ -39,7 +34,12 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
@@ -851,7 +851,8 @@ final class ShareSimulation {
                     .toList();
             return new ShareResult.Scanned(GROUP, scan.id(), found, offsets.get(offsets.size() - 1) + 1, 0);
         }
-        long from = scan.offset() == ShareEffect.LATEST ? logOf(scan.partition(), 0).size() : Math.max(0, scan.offset());
+        long from =
+                scan.offset() == ShareEffect.LATEST ? logOf(scan.partition(), 0).size() : Math.max(0, scan.offset());
         var found = logOf(scan.partition(), from).stream()
                 .skip(from % RANGE)
                 .limit(scan.offset() < 0 ? 0 : scan.recordsMax())

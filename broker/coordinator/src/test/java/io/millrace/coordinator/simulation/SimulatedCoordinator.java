@@ -1,6 +1,5 @@
 package io.millrace.coordinator.simulation;
 
-import java.util.function.Supplier;
 import com.google.protobuf.Message;
 import io.millrace.common.memory.MemoryPool;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -23,6 +22,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,7 +60,6 @@ public final class SimulatedCoordinator<C, R, P extends Message> {
 
     /** The metadata that each new coordinator gets when it has loaded the log. */
     public Supplier<ClusterMetadata> metadata = () -> ClusterMetadata.EMPTY;
-
 
     /**
      * @param bug the bug that applies to this coordinator

@@ -42,25 +42,28 @@ final class ExpiredOffsets {
                         .toCompletableFuture())
                 .toArray(CompletableFuture<?>[]::new);
         // An unavailable partition does not fail a description.
-        return CompletableFuture.allOf(lookups).exceptionally(unavailable -> null).thenCompose(done -> {
-            group.getPartitionsList().stream()
-                    .filter(progress -> progress.getPartition().getTopicId() == queue.id())
-                    .map(ShareReply.PartitionProgress::getSummary)
-                    .forEach(it -> firstUnexpired.computeIfPresent(
-                            it.getPartition(), (partition, first) -> first > it.getStartOffset() ? first : null));
-            if (firstUnexpired.isEmpty()) {
-                return CompletableFuture.completedFuture(group);
-            }
-            ShareCommand.Builder describe = command(queue.name());
-            describe.getDescribeBuilder()
-                    .getFirstUnexpiredBuilder()
-                    .putAllOffsets(firstUnexpired)
-                    .getTopicBuilder()
-                    .setName(queue.name())
-                    .setId(queue.id())
-                    .setPartitions(queue.partitionCount());
-            return coordinators.send(describe, deadlineMillis).thenApply(ShareReply::getDescribed);
-        });
+        return CompletableFuture.allOf(lookups)
+                .exceptionally(unavailable -> null)
+                .thenCompose(done -> {
+                    group.getPartitionsList().stream()
+                            .filter(progress -> progress.getPartition().getTopicId() == queue.id())
+                            .map(ShareReply.PartitionProgress::getSummary)
+                            .forEach(it -> firstUnexpired.computeIfPresent(
+                                    it.getPartition(),
+                                    (partition, first) -> first > it.getStartOffset() ? first : null));
+                    if (firstUnexpired.isEmpty()) {
+                        return CompletableFuture.completedFuture(group);
+                    }
+                    ShareCommand.Builder describe = command(queue.name());
+                    describe.getDescribeBuilder()
+                            .getFirstUnexpiredBuilder()
+                            .putAllOffsets(firstUnexpired)
+                            .getTopicBuilder()
+                            .setName(queue.name())
+                            .setId(queue.id())
+                            .setPartitions(queue.partitionCount());
+                    return coordinators.send(describe, deadlineMillis).thenApply(ShareReply::getDescribed);
+                });
     }
 
     private static long firstUnexpired(PartitionReply.Offsets log) {

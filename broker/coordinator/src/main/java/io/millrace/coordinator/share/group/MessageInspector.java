@@ -1,6 +1,5 @@
 package io.millrace.coordinator.share.group;
 
-import io.millrace.coordinator.share.state.SafeDefaults;
 import static io.millrace.coordinator.share.protocol.ShareMessages.reply;
 
 import io.millrace.coordinator.format.ShareCommand;
@@ -10,6 +9,7 @@ import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.lane.Lane;
 import io.millrace.coordinator.share.protocol.ShareEffect;
 import io.millrace.coordinator.share.state.MessageRange;
+import io.millrace.coordinator.share.state.SafeDefaults;
 import io.millrace.coordinator.share.state.ShareContext;
 import io.millrace.coordinator.share.state.ShareGroupState;
 import io.millrace.protocol.PartitionKey;

@@ -1,6 +1,5 @@
 package io.millrace.coordinator.share.group;
 
-import io.millrace.coordinator.share.state.SafeDefaults;
 import static io.millrace.coordinator.share.protocol.ShareMessages.rejected;
 import static io.millrace.coordinator.share.protocol.ShareMessages.reply;
 
@@ -29,6 +28,7 @@ import io.millrace.coordinator.share.scan.RetryLanes;
 import io.millrace.coordinator.share.scan.ScanPlanner;
 import io.millrace.coordinator.share.state.GroupMemory;
 import io.millrace.coordinator.share.state.MessageRange;
+import io.millrace.coordinator.share.state.SafeDefaults;
 import io.millrace.coordinator.share.state.ShareContext;
 import io.millrace.coordinator.share.state.ShareGroupState;
 import io.millrace.errors.ApiError;

@@ -1,7 +1,5 @@
 package io.millrace.coordinator.share.group;
 
-import io.millrace.coordinator.share.state.SafeDefaults;
-import io.millrace.coordinator.share.state.TopicPolicies;
 import static io.millrace.coordinator.share.protocol.ShareMessages.rejected;
 import static io.millrace.coordinator.share.protocol.ShareMessages.reply;
 
@@ -32,8 +30,10 @@ import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.coordinator.share.state.GroupMemory;
 import io.millrace.coordinator.share.state.MessageRange;
 import io.millrace.coordinator.share.state.RangeEncoding;
+import io.millrace.coordinator.share.state.SafeDefaults;
 import io.millrace.coordinator.share.state.ShareContext;
 import io.millrace.coordinator.share.state.ShareGroupState;
+import io.millrace.coordinator.share.state.TopicPolicies;
 import io.millrace.errors.ApiError;
 import io.millrace.errors.GroupError;
 import io.millrace.errors.RequestError;

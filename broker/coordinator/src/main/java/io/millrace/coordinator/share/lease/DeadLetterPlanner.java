@@ -1,6 +1,5 @@
 package io.millrace.coordinator.share.lease;
 
-import io.millrace.coordinator.share.state.SafeDefaults;
 import io.millrace.coordinator.filter.ExpressionError;
 import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.coordinator.share.protocol.MessageLocation;
@@ -8,6 +7,7 @@ import io.millrace.coordinator.share.protocol.ShareEffect;
 import io.millrace.coordinator.share.protocol.ShareResult;
 import io.millrace.coordinator.share.state.MessageIndex;
 import io.millrace.coordinator.share.state.MessageRange;
+import io.millrace.coordinator.share.state.SafeDefaults;
 import io.millrace.coordinator.share.state.ShareContext;
 import io.millrace.coordinator.share.state.ShareGroupState;
 import io.millrace.coordinator.transfer.model.WriteId;
@@ -63,9 +63,10 @@ public final class DeadLetterPlanner {
         index.setDeadLettersFailing(!failuresByNumber.isEmpty());
         if (!state.settings().deadLetters()) {
             List<MessageRange> discarded = index.failedBySource.values().stream()
-                    .filter(failed -> !defaults.writesDeadLetters(failed.first().stored.getTopicId()))
+                    .filter(failed ->
+                            !defaults.writesDeadLetters(failed.first().stored.getTopicId()))
                     .flatMap(Set::stream)
-.filter(message -> !hasFailedInFilter(message))
+                    .filter(message -> !hasFailedInFilter(message))
                     .toList();
             defaults.onDiscard(discarded);
             state.finish(discarded, ShareEffect.Outcome.DISCARDED);

@@ -119,7 +119,11 @@ public record ShareSettings(
     private static final Setting<String> ORDERING =
             define("ordering", null, oneOf("none", "key"), "none", "Whether each key is delivered in order.");
     private static final Setting<String> START = define(
-            "auto.offset.reset", "share.auto.offset.reset", POSITION, "earliest", "Where the group starts in a topic. In one with retention.share.groups, the default is always earliest.");
+            "auto.offset.reset",
+            "share.auto.offset.reset",
+            POSITION,
+            "earliest",
+            "Where the group starts in a topic. In one with retention.share.groups, the default is always earliest.");
     private static final Setting<String> ISOLATION = define(
             "isolation.level",
             "share.isolation.level",

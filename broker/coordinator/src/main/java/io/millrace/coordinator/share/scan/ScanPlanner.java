@@ -1,6 +1,5 @@
 package io.millrace.coordinator.share.scan;
 
-import io.millrace.coordinator.share.state.SafeDefaults;
 import static io.millrace.coordinator.share.protocol.ShareMessages.rejected;
 import static io.millrace.coordinator.share.protocol.ShareMessages.reply;
 
@@ -20,6 +19,7 @@ import io.millrace.coordinator.share.protocol.ShareResult;
 import io.millrace.coordinator.share.state.GroupMemory;
 import io.millrace.coordinator.share.state.MessageIndex;
 import io.millrace.coordinator.share.state.MessageRange;
+import io.millrace.coordinator.share.state.SafeDefaults;
 import io.millrace.coordinator.share.state.ShareContext;
 import io.millrace.coordinator.share.state.ShareGroupState;
 import io.millrace.errors.ApiError;
@@ -201,7 +201,8 @@ public final class ScanPlanner {
                     : StoredCursor.newBuilder().setTopicId(topicId).setPartition(partition);
             Long offset = start.getOffsetsMap().get(partition);
             if (offset != null) {
-                reset.addCursors(cursor.setPosition(offset < 0 ? ShareEffect.UNDECIDED : offset).setSkippedEnd(0));
+                reset.addCursors(cursor.setPosition(offset < 0 ? ShareEffect.UNDECIDED : offset)
+                        .setSkippedEnd(0));
             } else if (known == null) {
                 reset.addCursors(cursor.setPosition(unnamed));
             }

@@ -38,7 +38,8 @@ public final class TopicPolicies {
         return metadata.topic(group)
                 .filter(topic -> isSqsQueue(topic) && topic.settings().containsKey(TopicSetting.RETENTION_MS.name()))
                 .map(topic -> new ExpiringQueue(
-                        topic, TopicSettings.of(topic.settings()).retentionMillis().orElseThrow()))
+                        topic,
+                        TopicSettings.of(topic.settings()).retentionMillis().orElseThrow()))
                 .filter(queue -> queue.periodMillis() != TopicSettings.NO_LIMIT);
     }
 

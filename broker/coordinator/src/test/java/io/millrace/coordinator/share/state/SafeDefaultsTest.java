@@ -28,20 +28,24 @@ class SafeDefaultsTest {
     @Test
     void deadLettersOfAKafkaGroupHaveTheJobOnlyInATopicThatDeletesIt() {
         configure(Map.of("dead.letter.topic", "failed"), Map.of());
-        assertThat(List.of(defaults.copiesRecords(TOPIC), defaults.copiesHeaders(TOPIC))).containsOnly(false);
+        assertThat(List.of(defaults.copiesRecords(TOPIC), defaults.copiesHeaders(TOPIC)))
+                .containsOnly(false);
         configure(Map.of("dead.letter.topic", "failed"), NAMED);
-        assertThat(List.of(defaults.copiesRecords(TOPIC), defaults.copiesHeaders(TOPIC))).containsOnly(true);
+        assertThat(List.of(defaults.copiesRecords(TOPIC), defaults.copiesHeaders(TOPIC)))
+                .containsOnly(true);
     }
 
     @Test
     void valuesThatAUserHasSetApply() {
         configure(Map.of("auto.offset.reset", "latest", "dead.letters", "false", "dead.letter.copy", "false"), NAMED);
 
-        StoredCursor started = defaults.started(cursorAt(ShareEffect.LATEST).build(), 10).build();
+        StoredCursor started =
+                defaults.started(cursorAt(ShareEffect.LATEST).build(), 10).build();
 
         assertThat(started.getPosition()).isEqualTo(10);
         assertThat(defaults.holdsSkippedRecords(started, 0)).isFalse();
-        assertThat(List.of(defaults.writesDeadLetters(TOPIC), defaults.copiesHeaders(TOPIC))).containsOnly(false);
+        assertThat(List.of(defaults.writesDeadLetters(TOPIC), defaults.copiesHeaders(TOPIC)))
+                .containsOnly(false);
     }
 
     @Test
@@ -69,7 +73,8 @@ class SafeDefaultsTest {
     }
 
     private void configure(Map<String, String> group, Map<String, String> topicSettings) {
-        state.write(StoredShareGroup.newBuilder().putOverrides("defaults", "kafka").putAllOverrides(group));
+        state.write(
+                StoredShareGroup.newBuilder().putOverrides("defaults", "kafka").putAllOverrides(group));
         var topic = new TopicMetadata("t", TOPIC, new UUID(0, 5), 1, List.of(List.of(1)), new TreeMap<>(topicSettings));
         var topics = new TreeMap<>(Map.of("t", topic));
         context.setPolicies(new TopicPolicies(new ClusterMetadata(
