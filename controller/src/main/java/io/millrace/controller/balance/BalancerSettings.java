@@ -35,8 +35,8 @@ public record BalancerSettings(
     }
 
     /**
-     * Returns how long an imbalance must last, unless a broker's joining or leaving has caused it. The rates are smoothed
-     * over 30 seconds, so a burst of traffic stays visible for several times as long.
+     * Returns how long an imbalance must last, unless a broker's joining or leaving has caused it. The rates are
+     * smoothed over 30 seconds, so a burst of traffic stays visible for several times as long.
      */
     public long imbalanceMillisMin() {
         return SETTLE_TIMES_PER_IMBALANCE * settleMillis;

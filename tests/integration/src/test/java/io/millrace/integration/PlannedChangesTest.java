@@ -2,9 +2,6 @@ package io.millrace.integration;
 
 import static io.millrace.integration.OperatorCalls.transferLeader;
 
-import org.junit.jupiter.api.MethodOrderer;
-import org.junit.jupiter.api.Order;
-import org.junit.jupiter.api.TestMethodOrder;
 import io.millrace.client.MillraceClient;
 import io.millrace.integration.QueueWorkload.Protocol;
 import io.millrace.protocol.Bytes;
@@ -14,8 +11,11 @@ import io.millrace.testkit.EmbeddedCluster;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 

@@ -77,7 +77,7 @@ public final class MessageReader {
      * fails, its messages are {@link Missing#UNREAD}, and the cause is logged.
      *
      * @param bytesMax the limit for each partition; its first message may exceed it
-     * @param timeoutMillis present if partitions may be tiered. If the read of a partition fails or takes longer than
+     * @param timeoutMillis present if the messages are leased. If the read of a partition fails or takes longer than
      *     this, a second attempt reads its messages one by one, newest first and without the oldest. That attempt can
      *     take another quarter of this time.
      */

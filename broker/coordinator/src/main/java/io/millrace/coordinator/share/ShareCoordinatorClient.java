@@ -94,8 +94,8 @@ public final class ShareCoordinatorClient {
     }
 
     /**
-     * Leases at most 2,000 messages. If there are none, it waits for at most 2 s. A poll creates its group. If the reply
-     * is lost, the caller must {@link #cancel} the request.
+     * Leases at most 2,000 messages. If there are none, it waits for at most 2 s. A poll creates its group. If the
+     * reply is lost, the caller must {@link #cancel} the request.
      */
     public CompletionStage<ShareReply.Acquired> acquire(
             String group, ShareCommand.Acquire request, long waitMillis, long deadlineMillis) {

@@ -330,7 +330,7 @@ public final class ShareApi {
      * Releases the leases of the caller's own session. Requires no permission. The stage never fails, because the
      * leases expire if the coordinator cannot be reached.
      *
-     * @param unsentRequestId the session's request whose messages will not be sent, or 0. Their delivery does not count.
+     * @param unsentRequestId the session's request to {@linkplain UnsentLeases#cancel cancel} first, or 0
      */
     public CompletionStage<Void> endSession(
             ShareSubscriber member, long unsentRequestId, boolean disconnected, RequestContext caller) {

@@ -28,7 +28,7 @@ public final class ShareHandlers {
 
     /**
      * Waits until the consumers have acknowledged the records that this broker has sent, or until a timeout. A Kafka
-     * consumer acknowledges a record only in the session that delivered it, so the connections must stay open until then.
+     * consumer acknowledges a record only in the session that delivered it, so the connections must stay open.
      */
     public CompletionStage<Void> drain() {
         return sessions.drain().completeOnTimeout(null, DRAIN_MILLIS, TimeUnit.MILLISECONDS);

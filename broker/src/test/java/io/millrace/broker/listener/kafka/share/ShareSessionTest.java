@@ -20,6 +20,27 @@ class ShareSessionTest {
     }
 
     @Test
+    void drainEndsWhenTheSentRecordsAreAcknowledged() {
+        ShareSession session = sessionWith(1);
+        assertThat(session.trySend(3)).isTrue();
+        var drained = session.drain();
+        assertThat(session.trySend(1)).isFalse();
+        session.onAcknowledged(2);
+        assertThat(drained).isNotDone();
+        session.onAcknowledged(1);
+        assertThat(drained).isCompleted();
+    }
+
+    @Test
+    void endedSessionKeepsItsRequestInFlightForTheCancellation() {
+        ShareSession session = sessionWith(1);
+        session.onAcquiring(7);
+        session.release();
+        assertThat(session.trySend(1)).isFalse();
+        assertThat(session.unsentRequestId()).isEqualTo(7);
+    }
+
+    @Test
     void partitionsOfAllSessionsHaveOneLimit() {
         ShareSession first = sessionWith(1_000);
         ShareSession second = sessionWith(1_000);
