@@ -98,7 +98,7 @@ public final class TopicCommands implements Runnable {
             compression.threshold.bytes      1024*     Minimum batch size for that codec
             deduplication.window.ms          off*      Skip a record whose key and value
                                                        were written within this time
-            deduplication.window.records     off*      The same, within this many records
+            deduplication.window.records     off*      The window is full at this many
             deduplication.header                       Compare only this header, such as
                                                        ce_id. Turns deduplication on
             key.schema.validation            none      Check keys: none, id, payload

@@ -167,7 +167,8 @@ public final class TopicSetting {
             null,
             ints(1, 1_000_000),
             null,
-            "The maximum number of records in the deduplication window.");
+            "The number of records at which the deduplication window is full. With deduplication.window.ms, new records"
+                    + " then wait. Otherwise, the oldest ones are forgotten.");
     public static final Setting<String> DEDUPLICATION_HEADER = defineSince(
             FeatureRange.QUEUE_OPERATIONS_LEVEL,
             "deduplication.header",
