@@ -7,6 +7,7 @@ import io.millrace.cluster.chaos.FaultPlan;
 import io.millrace.cluster.combined.client.ClientThread;
 import io.millrace.cluster.combined.client.Clients;
 import io.millrace.cluster.combined.client.IdleTopics;
+import io.millrace.cluster.combined.client.QueueTrials;
 import io.millrace.cluster.combined.client.Readers;
 import io.millrace.cluster.combined.client.Workload;
 import io.millrace.cluster.combined.model.Event;
@@ -79,6 +80,7 @@ final class CombinedRun implements AutoCloseable {
     private final Operator operator;
     private final Switches switches;
     private final Inspector inspector;
+    private final QueueTrials trials;
 
     CombinedRun(Workload workload, Path directory) throws IOException {
         this.workload = workload;
@@ -86,6 +88,8 @@ final class CombinedRun implements AutoCloseable {
         operator = new Operator(workload, sites);
         switches = new Switches(workload, sites, operator);
         inspector = new Inspector(workload, sites);
+        trials = new QueueTrials(
+                workload, () -> sites.primary().brokers, () -> sites.primary().client());
         sites.faults.copyLogTo(line -> workload.history.add(new Note(line)));
     }
 
@@ -103,6 +107,7 @@ final class CombinedRun implements AutoCloseable {
         try {
             sites.first.brokers.startAll();
             operator.setUp();
+            trials.setUp();
             List<SwitchKind> order = switches.planned();
             switches.prepareStandby(order);
             for (int epoch = 0; epoch <= order.size(); epoch++) {
@@ -205,6 +210,7 @@ final class CombinedRun implements AutoCloseable {
         workload.beginCalm();
         long calmAt = workload.history.now();
         ClientThread healthyTenant = clients.startHealthyTenant();
+        trials.start();
         clients.burstWithin(CALM_MILLIS / 3);
         clients.writeIdleTopicsAndInvalidRecords();
         Thread.sleep(Math.max(0, CALM_MILLIS - (workload.history.now() - calmAt) / 1_000));
@@ -221,8 +227,12 @@ final class CombinedRun implements AutoCloseable {
         if (workload.plan.has(Feature.PASSIVATION)) {
             Await.until(IdleTopics.TRIMMED + " is passive", () -> inspector.isPassive(IdleTopics.TRIMMED));
         }
+        trials.await();
+        sites.faults.log("the trials of deletion and starvation have ended");
         requireCases();
         drain(clients, isSkipped, healthyTenant);
+        sites.faults.log("a queue competes with abandoned groups");
+        trials.runCapacityTrial();
         Await.untilAsserted(inspector::describeTopics);
     }
 
@@ -300,6 +310,7 @@ final class CombinedRun implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
+        trials.close();
         sites.close();
     }
 }

@@ -226,7 +226,8 @@ final class Operator {
 
     private void createRoute() {
         Await.untilAsserted(() -> {
-            if (client().routes().list().isEmpty()) {
+            if (client().routes().list().stream()
+                    .noneMatch(route -> route.name().equals(ROUTE))) {
                 client().routes().create(ROUTE, Workload.SOURCE, Workload.TARGET, "json.id % 2 == 0");
             }
         });

@@ -99,7 +99,7 @@ public final class Clients implements AutoCloseable {
     }
 
     private void startWorker(Protocol protocol, Feature queue) {
-        startIf(queue, thread -> readers.work(thread, () -> protocol.worker(queue), queue));
+        startIf(queue, thread -> readers.work(thread, () -> protocol.worker(queue.name(), Workload.TOPICS), queue));
     }
 
     /** These threads have no numbers, so that they do not change the random choices of the others. */
@@ -109,7 +109,7 @@ public final class Clients implements AutoCloseable {
         for (int member = 1; member <= MEMBERS_PER_GROUP; member++) {
             unnumberedThreads.add(new ClientThread(workload, queue + " " + member + " after " + epoch, thread -> {
                 IntSupplier ports = () -> cluster.httpPort(1 + thread.random.nextInt(brokers));
-                readers.work(thread, () -> new SqsWorker(Workload.groupOf(queue), ports), queue);
+                readers.work(thread, () -> new SqsWorker(Workload.groupOf(queue), SqsWorker.BATCH_MAX, ports), queue);
             }));
         }
         unnumberedThreads.add(

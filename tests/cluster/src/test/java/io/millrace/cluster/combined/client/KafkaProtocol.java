@@ -142,14 +142,14 @@ record KafkaProtocol(String bootstrap) implements Protocol {
     }
 
     @Override
-    public Worker worker(Feature group) {
+    public Worker worker(String group, List<String> topics) {
         Map<String, Object> settings = commonSettings();
-        settings.put("group.id", group.name());
+        settings.put("group.id", group);
         settings.put("share.acknowledgement.mode", "explicit");
         settings.put("share.acquire.mode", "record_limit");
         settings.put("max.poll.records", JOBS_PER_POLL);
         var consumer = new KafkaShareConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
-        consumer.subscribe(Workload.TOPICS);
+        consumer.subscribe(topics);
         Map<TopicPartition, CompletableFuture<Boolean>> confirmations = new HashMap<>();
         return new Worker() {
             @Override

@@ -106,9 +106,8 @@ record NativeProtocol(MillraceClient client, boolean followerReads) implements P
     }
 
     @Override
-    public Worker worker(Feature group) {
-        QueueConsumer consumer =
-                client.queue(group.name(), Workload.TOPICS, QueueSettings.DEFAULT.withShutdownTimeout(CLOSE_TIMEOUT));
+    public Worker worker(String group, List<String> topics) {
+        QueueConsumer consumer = client.queue(group, topics, QueueSettings.DEFAULT.withShutdownTimeout(CLOSE_TIMEOUT));
         return new Worker() {
             @Override
             public List<Lease> poll() {

@@ -63,5 +63,5 @@ interface Protocol {
 
     Member member(Feature group, RebalanceListener listener);
 
-    Worker worker(Feature group);
+    Worker worker(String group, List<String> topics);
 }

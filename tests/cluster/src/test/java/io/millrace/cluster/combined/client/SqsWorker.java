@@ -34,6 +34,8 @@ import org.jspecify.annotations.Nullable;
  * retry. Not thread-safe.
  */
 final class SqsWorker implements Protocol.Worker {
+    static final int BATCH_MAX = 10;
+
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final HttpClient HTTP =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
@@ -46,6 +48,7 @@ final class SqsWorker implements Protocol.Worker {
     private record Settlement(String handle, CompletableFuture<Void> confirmation) {}
 
     private final String queue;
+    private final int jobsPerPoll;
     private final IntSupplier ports;
     private final List<Settlement> deletions = new ArrayList<>();
     private final List<Settlement> releases = new ArrayList<>();
@@ -54,7 +57,8 @@ final class SqsWorker implements Protocol.Worker {
     private long leaseEndNanos;
 
     /** @param ports returns the HTTP port for the next request */
-    SqsWorker(String queue, IntSupplier ports) {
+    SqsWorker(String queue, int jobsPerPoll, IntSupplier ports) {
+        this.jobsPerPoll = jobsPerPoll;
         this.queue = queue;
         this.ports = ports;
     }
@@ -66,7 +70,7 @@ final class SqsWorker implements Protocol.Worker {
                 "ReceiveMessage",
                 Map.of(
                         "MaxNumberOfMessages",
-                        10,
+                        jobsPerPoll,
                         "WaitTimeSeconds",
                         1,
                         "MessageSystemAttributeNames",

@@ -148,6 +148,35 @@ public sealed interface Event {
     /** A share group has reported that its memory is full. */
     record QueueFull(String group, boolean hasPriorities) implements Event {}
 
+    /** A reader has a stored position in a partition, or is named in its topic's {@code retention.share.groups}. */
+    record Holding(String reader, Position partition) implements Event {}
+
+    /** An attempt to acknowledge a record, to commit a later offset, or to let a route read the record. */
+    record Passing(String reader, Position record) implements Event {}
+
+    /** The log start offset of a partition that has {@link Holding} readers. */
+    record LogStart(Position start) implements Event {}
+
+    /** A job of a trial can be delivered: it was written or released, and no job with its key is ahead of it. */
+    record Available(String group, Position job, boolean isRetry) implements Event {
+        /** The subjects of these jobs' deliveries in {@link Required}. */
+        public static final String FIRST_DELIVERIES = "first deliveries";
+
+        public static final String RETRIES = "retries";
+    }
+
+    /** The response to a long poll of a trial, which may be empty. */
+    record Received(String group, List<Position> jobs) implements Event {
+        /** The other jobs that a group may deliver while one is {@link Available}. A trial has fewer at any time. */
+        public static final int OVERTAKES_MAX = 200;
+
+        /**
+         * The empty responses in a row that a group may return while a job is {@link Available}. Each takes at least a
+         * second, and other groups have a minute to give memory back.
+         */
+        public static final int EMPTY_MAX = 120;
+    }
+
     /** A change that began at {@code since} has left a topic with exactly these settings of its own. */
     record Configured(String topic, long since, Map<String, String> settings, int partitions) implements Event {}
 

@@ -82,6 +82,8 @@ public final class Model {
             new ReportChecks(view, each).run();
             new RemovalChecks(view, each).run();
         }
+        new DeletionChecks(view).run();
+        new DeliveryChecks(view).run();
         checkRefusals(view);
         checkEnoughWasJudged(view);
         return view.violations;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.cluster.combined.model.Event.Action;
 import io.millrace.cluster.combined.model.Event.Appended;
+import io.millrace.cluster.combined.model.Event.Available;
 import io.millrace.cluster.combined.model.Event.Calm;
 import io.millrace.cluster.combined.model.Event.CommitReported;
 import io.millrace.cluster.combined.model.Event.Committed;
@@ -11,22 +12,27 @@ import io.millrace.cluster.combined.model.Event.Configured;
 import io.millrace.cluster.combined.model.Event.Confirmed;
 import io.millrace.cluster.combined.model.Event.Content;
 import io.millrace.cluster.combined.model.Event.Copying;
+import io.millrace.cluster.combined.model.Event.DeadLetter;
 import io.millrace.cluster.combined.model.Event.Decided;
 import io.millrace.cluster.combined.model.Event.Deleted;
 import io.millrace.cluster.combined.model.Event.Described;
 import io.millrace.cluster.combined.model.Event.Finished;
+import io.millrace.cluster.combined.model.Event.Holding;
 import io.millrace.cluster.combined.model.Event.InvalidWrite;
 import io.millrace.cluster.combined.model.Event.Lag;
 import io.millrace.cluster.combined.model.Event.Listed;
+import io.millrace.cluster.combined.model.Event.LogStart;
 import io.millrace.cluster.combined.model.Event.Lookup;
 import io.millrace.cluster.combined.model.Event.Note;
 import io.millrace.cluster.combined.model.Event.Offsets;
 import io.millrace.cluster.combined.model.Event.OffsetsAborted;
 import io.millrace.cluster.combined.model.Event.Origin;
+import io.millrace.cluster.combined.model.Event.Passing;
 import io.millrace.cluster.combined.model.Event.QueueCreated;
 import io.millrace.cluster.combined.model.Event.QueueFull;
 import io.millrace.cluster.combined.model.Event.QueueScanned;
 import io.millrace.cluster.combined.model.Event.Read;
+import io.millrace.cluster.combined.model.Event.Received;
 import io.millrace.cluster.combined.model.Event.Recovering;
 import io.millrace.cluster.combined.model.Event.Replayed;
 import io.millrace.cluster.combined.model.Event.Required;
@@ -394,6 +400,66 @@ class ModelTest {
         LongStream.rangeClosed(0, others).filter(id -> id != healthy).forEach(id -> settle(id, Action.ACKNOWLEDGE));
         settle(healthy, Action.ACKNOWLEDGE);
         assertBroken(othersAreEarlier ? new Rule[0] : new Rule[] {Rule.FAIRNESS});
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void recordIsDeletedOnlyAfterEveryStoredPositionHasPassedIt(boolean isEarly) {
+        List.of("queue", "route").forEach(reader -> add(new Holding(reader, at(0))));
+        add(new Passing("queue", at(0)));
+        add(new LogStart(at(isEarly ? 1 : 0)));
+        add(new Passing("route", at(0)));
+        add(new LogStart(at(1)));
+        assertBroken(isEarly ? new Rule[] {Rule.QUEUE_DELETION} : new Rule[0]);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"queue", "another"})
+    void unacknowledgedJobIsDeletedOnlyAfterItsOwnGroupsDeadLetter(String group) {
+        add(new Holding("queue", at(0)));
+        add(new DeadLetter(group, at(0), 0, 4, 0));
+        add(new Passing("queue", at(1)));
+        add(new LogStart(at(2)));
+        assertBroken(group.equals("queue") ? new Rule[0] : new Rule[] {Rule.QUEUE_DELETION});
+    }
+
+    @Test
+    void finishedRecordsMustGoUpToTheSlowestReader() {
+        List.of("queue", "abandoned").forEach(reader -> add(new Holding(reader, at(0))));
+        add(new Passing("abandoned", at(0)));
+        LongStream.range(0, 3).forEach(offset -> add(new Passing("queue", at(offset))));
+        add(new LogStart(at(0)));
+        assertBroken(Rule.REMOVAL);
+        add(new LogStart(at(1)));
+        assertBroken();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void retriesAndFirstDeliveriesDoNotStarveEachOther(boolean retryWaits) {
+        add(new Available("queue", at(0), retryWaits));
+        for (int i = 0; i <= Received.OVERTAKES_MAX; i++) {
+            assertBroken();
+            Position other = at(retryWaits ? 1 + i : 1);
+            add(new Available("queue", other, !retryWaits));
+            add(new Received("queue", List.of(other)));
+        }
+        assertBroken(Rule.QUEUE_STARVATION);
+    }
+
+    @Test
+    void queueWithAnAvailableJobDoesNotStayEmpty() {
+        Runnable pollInVain =
+                () -> LongStream.range(0, Received.EMPTY_MAX).forEach(_ -> add(new Received("queue", List.of())));
+        pollInVain.run();
+        add(new Available("queue", at(0), false));
+        add(new Available("queue", at(1), false));
+        pollInVain.run();
+        add(new Received("queue", List.of(at(0))));
+        pollInVain.run();
+        assertBroken();
+        add(new Received("queue", List.of()));
+        assertBroken(Rule.QUEUE_CAPACITY);
     }
 
     @Test

@@ -24,11 +24,20 @@ public enum Rule {
     QUEUE_ORDER,
     /** Every job is finished in the end, unless its consumer has deferred it. */
     QUEUE_PROGRESS,
+    /**
+     * With {@code retention.share.groups}, a record is deleted only after every stored position has passed it, and a job
+     * only after an acknowledgement or a dead letter.
+     */
+    QUEUE_DELETION,
+    /** While a worker asks, retries do not starve first deliveries, and first deliveries do not starve retries. */
+    QUEUE_STARVATION,
+    /** Neither abandoned groups nor a blocked message group keep a queue from delivering its other jobs. */
+    QUEUE_CAPACITY,
     /** The healthy tenant is served within a bounded number of deliveries. */
     FAIRNESS,
     /** A reader that has everything shows no lag, and only removed records count as lost. */
     LAG,
-    /** Expired, trimmed and deleted records are gone in the end, also from partitions that no client uses. */
+    /** Expired, finished, trimmed and deleted records are gone in the end, also from partitions that no client uses. */
     REMOVAL,
     /** Compaction removes superseded records in the end. */
     COMPACTION,
