@@ -231,7 +231,7 @@ final class CombinedRun implements AutoCloseable {
         sites.faults.log("the trials of deletion and starvation have ended");
         requireCases();
         drain(clients, isSkipped, healthyTenant);
-        sites.faults.log("a queue competes with abandoned groups");
+        sites.faults.log("the trial of capacity begins");
         trials.runCapacityTrial();
         Await.untilAsserted(inspector::describeTopics);
     }

@@ -10,6 +10,7 @@ import io.millrace.cluster.combined.model.Event.Received;
 import io.millrace.cluster.combined.model.Event.Required;
 import io.millrace.cluster.combined.model.Position;
 import io.millrace.cluster.combined.model.Rule;
+import io.millrace.cluster.combined.plan.Feature;
 import io.millrace.testing.Await;
 import java.util.Collections;
 import java.util.HashSet;
@@ -85,9 +86,11 @@ final class DeliveryTrials {
         }
     }
 
-    /** Beside abandoned groups, a worker takes jobs from behind a blocked message group, and finishes none. */
+    /** A worker takes jobs from behind a blocked message group, and finishes none. */
     void holdManyJobs() {
-        abandonGroups();
+        if (trial.workload().plan.has(Feature.ABANDONED_GROUPS)) {
+            abandonGroups();
+        }
         trial.createTopic(BUSY, Map.of());
         trial.configureGroup(BUSY, Map.of("defaults", "sqs", "ordering", "key", "lease.ms", "3600000"));
         trial.write(BUSY, Collections.nCopies(BLOCKED_JOBS, "blocked"));
@@ -102,6 +105,7 @@ final class DeliveryTrials {
         }
     }
 
+    /** The busy queue then waits until their coordinator notices that the consumers are gone, and frees memory. */
     private void abandonGroups() {
         trial.createTopic(ABANDONED, Map.of());
         trial.write(
@@ -116,6 +120,7 @@ final class DeliveryTrials {
                 Await.until(group + " delivers a job", () -> !worker.poll().isEmpty());
             }
         }
+        trial.workload().exercised(Feature.ABANDONED_GROUPS);
     }
 
     private List<Position> writeAvailable(String queue, int jobs) {

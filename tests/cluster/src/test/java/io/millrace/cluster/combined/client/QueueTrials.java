@@ -10,7 +10,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 
 /**
- * The scripted situations that every run has, because random clients rarely create them: readers that lag behind a
+ * The scripted situations that random clients rarely create: readers that lag behind a
  * queue, a job that fails forever, and abandoned groups. They use topics of their own, and the model judges them.
  */
 public final class QueueTrials implements AutoCloseable {

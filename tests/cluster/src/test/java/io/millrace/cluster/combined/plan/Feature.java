@@ -48,6 +48,7 @@ public enum Feature {
     SLOW_READERS(50),
     FAILING_READERS(50),
     ABSENT_READERS(50),
+    ABANDONED_GROUPS(30),
 
     // Operations
     CHANGE_SETTINGS(50),
