@@ -85,7 +85,9 @@ public final class MemoryBudget {
     private final ShareGroupState state;
 
     private final long nowMillis;
-    private final int limit;
+
+    /** The messages that the group may track. */
+    final int limit;
 
     /** The messages that this group and others could still take. */
     final long free;
@@ -136,16 +138,21 @@ public final class MemoryBudget {
 
     /** Returns whether a partition should read on from its unsorted lane, or else from its cursor. */
     boolean needsNewMessages(PartitionKey partition) {
+        boolean isLow = hasFewDeliverable(partition);
+        return isWanted(partition)
+                && (cursorsMayFillLanes()
+                        ? isLow || (state.settings().classifies() && state.demand.includes(partition.topicId()))
+                        : isLow && !state.lanes.hasReadable(partition, nowMillis));
+    }
+
+    /** The cursor and the lanes of retries continue at the same point, so that neither keeps the other waiting. */
+    private boolean hasFewDeliverable(PartitionKey partition) {
         // With key order, the messages behind the oldest one of their key are read ahead too. If the group has fewer
         // keys than its read-ahead has messages, it would otherwise scan the whole log for more keys.
         long wanted = state.settings().keyOrdered() && state.waitingCount() >= readAhead
                 ? Math.min(partitionReadAhead(), Math.ceilDiv(state.demand.nextRequests(), state.cursors.size()))
                 : partitionReadAhead();
-        boolean isLow = state.index().flows.deliverableCount(partition) < wanted;
-        return isWanted(partition)
-                && (cursorsMayFillLanes()
-                        ? isLow || (state.settings().classifies() && state.demand.includes(partition.topicId()))
-                        : isLow && !state.lanes.hasReadable(partition, nowMillis));
+        return state.index().flows.deliverableCount(partition) < wanted;
     }
 
     /** Returns how many messages a scan for new ones asks for, if they can all be tracked. */
@@ -359,7 +366,7 @@ public final class MemoryBudget {
         if (id.kind() == Kind.UNSORTED) {
             return needsNewMessages(partition) ? Need.UNCONDITIONAL : Need.BLOCKED;
         } else if (!isInUse(id.kind())) {
-            return Need.UP_TO_TARGET;
+            return id.isCommon() && !hasFewDeliverable(partition) ? Need.BLOCKED : Need.UP_TO_TARGET;
         } else if (id.kind() != Kind.LEVEL) {
             return isFlowBlocked(id) ? Need.BLOCKED : Need.UP_TO_TARGET;
         }

@@ -21,9 +21,9 @@ import java.util.stream.Stream;
 
 /**
  * The move of waiting retries from the tracked messages into lanes, which frees their memory. It runs when as many
- * retries have accumulated as the group's read-ahead may have messages. A lane has the retries of one level that are due at
- * about the same time, whatever their fairness keys are. When it is due, {@link LanePlanner} reads it like any other
- * lane of that level.
+ * retries have accumulated as the group's read-ahead may have messages. A lane has the retries of one level that are
+ * due at about the same time, whatever their fairness keys are. When it is due, {@link LanePlanner} reads it like any
+ * other lane of that level.
  */
 public final class RetryLanes {
     /** Due times are rounded up, so that retries share lanes. That adds at most this fraction of the backoff. */
@@ -49,12 +49,23 @@ public final class RetryLanes {
         this.context = context;
     }
 
+    /**
+     * Moves the retries that wait for their backoff or their turn. A lane refuses the late acknowledgement of a poll, so
+     * due retries that accept one move only when they take a quarter of the group's limit, before they could stop scans.
+     */
     public void moveIfNeeded() {
-        int delayed = state.index().delayedCount();
-        unmovedCount = Math.min(unmovedCount, delayed);
-        if (delayed > unmovedCount && delayed - unmovedCount >= new MemoryBudget(state, context).readAheadMax) {
-            int moved = move(range -> range.status() == Status.DELAYED);
-            unmovedCount = moved >= MESSAGES_MAX ? 0 : delayed - moved;
+        int due = state.index().flows.retryCount();
+        int waiting = state.index().delayedCount() + due;
+        unmovedCount = Math.min(unmovedCount, waiting);
+        if (waiting == unmovedCount) {
+            return;
+        }
+        MemoryBudget budget = new MemoryBudget(state, context);
+        if (waiting - unmovedCount >= budget.readAheadMax) {
+            boolean isCrowded = due >= budget.limit / 4;
+            int moved = move(range -> range.status() == Status.DELAYED
+                    || (range.isRetry() && (isCrowded || !range.acceptsLateAcknowledgement())));
+            unmovedCount = moved >= MESSAGES_MAX ? 0 : Math.max(0, waiting - moved);
         }
     }
 

@@ -416,6 +416,11 @@ public final class FlowIndex {
         return counts == null ? 0 : counts[level];
     }
 
+    /** Returns the number of retries, without the isolated ones. */
+    public int retryCount() {
+        return retryCount;
+    }
+
     /** Returns the number of deliverable messages and retries, without the isolated ones. */
     public int queuedCount() {
         return deliverableCount + retryCount;

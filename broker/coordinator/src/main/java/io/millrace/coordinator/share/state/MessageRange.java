@@ -124,7 +124,8 @@ public final class MessageRange implements Comparable<MessageRange> {
         return stored.getSequence();
     }
 
-    boolean isRetry() {
+    /** Returns whether the range has returned from a lease, and waits for its turn. */
+    public boolean isRetry() {
         return retryNumber != 0;
     }
 

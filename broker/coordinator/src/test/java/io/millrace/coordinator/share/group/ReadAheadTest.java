@@ -9,8 +9,10 @@ import io.millrace.coordinator.share.group.SimulatedQueues.Queue;
 import io.millrace.coordinator.share.protocol.Lease;
 import io.millrace.coordinator.share.protocol.ShareLimits;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -33,6 +35,26 @@ class ReadAheadTest {
         }
 
         assertThat(broker.tracked()).isLessThan(7 * 500);
+        assertHasCapacity();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"ordering=none", "ordering=key", "fairness.key=tenant"})
+    void moreFailingJobsThanFitIntoTheMemoryStarveNeitherEachOtherNorAnotherQueue(String setting) {
+        int jobs = LIMITS.trackedMax() + 5_000;
+        Queue queue = broker.create(1, "defaults=sqs", setting).produce(jobs, n -> Job.withKey(1 + n));
+
+        Set<Long> retried = new HashSet<>();
+        int trackedMax = 0;
+        for (int delivered = 0; delivered < 8 * jobs && retried.size() < jobs; delivered += 100) {
+            queue.pollAndFail(100).stream()
+                    .filter(lease -> lease.deliveryCount() > 1)
+                    .forEach(lease -> retried.add(lease.location().offset()));
+            trackedMax = Math.max(trackedMax, broker.tracked());
+        }
+
+        assertThat(retried.size()).isEqualTo(jobs);
+        assertThat(trackedMax).isLessThan(LIMITS.trackedMax() * 3 / 4);
         assertHasCapacity();
     }
 

@@ -214,6 +214,7 @@ final class SimulatedQueues {
         private final Set<MessageLocation> acknowledged = new HashSet<>();
         private final Map<Long, Long> lastOffsetsByKey = new HashMap<>();
         private boolean isOrdered;
+        private long polls;
 
         private Queue(long topicId, int partitionCount, Coordinator coordinator) {
             this.name = "q" + topicId;
@@ -241,6 +242,16 @@ final class SimulatedQueues {
             var command = ShareCommands.acquire(name, "worker", topicId, count, 0);
             command.getAcquireBuilder().setBytesMax(Integer.MAX_VALUE);
             return Lease.listOf(coordinator.send(command).getAcquired());
+        }
+
+        /** Polls like an SQS worker on which every job fails. The jobs are visible again at once. */
+        List<Lease> pollAndFail(int count) {
+            var topic = ShareCommands.subscribedTopic(name, topicId, partitions.size());
+            var command = ShareCommands.poll(name, "poll" + polls++, topic, count);
+            command.getAcquireBuilder().getPollBuilder().setLeaseMillis(0);
+            List<Lease> leases = Lease.listOf(coordinator.send(command).getAcquired());
+            coordinator.run(coordinator.machine.expire(nowMillis));
+            return leases;
         }
 
         /** Receives jobs until it has this many, or until a response is empty. */
