@@ -150,6 +150,7 @@ class StateEstimatesTest {
                 .sum();
         estimate -= machine.get() instanceof ShareStateMachine ? count * SHARE_GROUP_RESERVE_BYTES : 0;
 
+        var _ = liveBytes(); // The first call loads the classes of JMX, which would hide a part of the state.
         long withState = liveBytes();
         machine.set(factory.get());
         long measured = withState - liveBytes();

@@ -231,6 +231,7 @@ final class ShareSimulation {
                         record -> isOmitted(record.value()),
                         record -> (bug == Bug.OMITS_MESSAGES_FROM_CHECKPOINTS
                                         && record.value().hasMessages())
+                                || (bug == Bug.DOES_NOT_STORE_EVICTIONS && isOmitted(record.value()))
                                 || (bug == Bug.OMITS_LANES_FROM_CHECKPOINTS
                                         && record.value().hasLanes())),
                 this::perform,

@@ -137,7 +137,6 @@ final class Operator {
         }
         if (plan.has(Feature.DEDUPLICATION)) {
             settings.put("deduplication.window.ms", "600000");
-            settings.put("deduplication.window.records", "50000");
         }
         if (plan.has(Feature.TIERING)) {
             settings.putAll(Map.of(
