@@ -426,7 +426,7 @@ final class ShareGroup {
             postponedScans.clear();
             if (isActive()) {
                 state.demand.startPeriod();
-                eviction.check();
+                eviction.check(/* hasMembers= */ !members.isEmpty());
                 lanePlanner.checkAll();
                 leases.storeRemainingTimes();
                 defaults.completeCursors();

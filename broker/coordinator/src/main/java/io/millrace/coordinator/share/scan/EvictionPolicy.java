@@ -43,7 +43,7 @@ public final class EvictionPolicy {
     }
 
     /** Evicts the group's read-ahead if the rule asks for it. It runs every few seconds, and takes linear time. */
-    public void check() {
+    public void check(boolean hasMembers) {
         MemoryBudget budget = new MemoryBudget(state, context);
         boolean isShort = context.featureLevel() >= FeatureRange.RELEASE_5_LEVEL
                 && budget.free < context.limits.groupTrackedMax() / 2;
@@ -60,7 +60,12 @@ public final class EvictionPolicy {
         } else if (isAboveShare) {
             state.memory.restrain(state.reserved(), context.nowMillis() + NO_GROWTH_MILLIS);
         }
-        if (isShort && context.nowMillis() >= graceUntilMillis) {
+        // Only a consumer that is a member or holds a lease can still be there without sending requests.
+        boolean isAbandoned = !hasMembers && state.index().leaseCount() == 0 && state.demand.nextRequests() == 0;
+        if (isShort && isAbandoned) {
+            state.demand.removeTopics(topicId -> true);
+        }
+        if (isShort && (isAbandoned || context.nowMillis() >= graceUntilMillis)) {
             evictSurplus(budget);
         }
     }

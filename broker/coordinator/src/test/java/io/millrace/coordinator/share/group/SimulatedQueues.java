@@ -244,6 +244,10 @@ final class SimulatedQueues {
             return Lease.listOf(coordinator.send(command).getAcquired());
         }
 
+        void stopWorker() {
+            coordinator.send(ShareCommands.leave(name, "worker"));
+        }
+
         /** Polls like an SQS worker on which every job fails. The jobs are visible again at once. */
         List<Lease> pollAndFail(int count) {
             var topic = ShareCommands.subscribedTopic(name, topicId, partitions.size());
