@@ -68,7 +68,7 @@ public record ShareBackend(
     void requireQueueOperations(String feature) {
         int level = topics.metadata().featureLevel();
         if (level < FeatureRange.QUEUE_OPERATIONS_LEVEL) {
-            throw ShareSettings.featureLevelTooLow(feature, level);
+            throw ShareSettings.featureLevelTooLow(feature, FeatureRange.QUEUE_OPERATIONS_LEVEL, level);
         }
     }
 

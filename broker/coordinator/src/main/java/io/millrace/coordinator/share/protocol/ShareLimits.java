@@ -25,6 +25,9 @@ public record ShareLimits(
         long poolBytes) {
     public static final ShareLimits DEFAULT = of(200_000, 1L << 30);
 
+    /** The leases of one group. Amazon SQS allows as many messages in flight. */
+    public static final int LEASES_MAX = 120_000;
+
     /** The individually redriven dead letters that a group remembers. */
     public static final int SINGLE_REDRIVES_MAX = 1_000;
 
@@ -41,7 +44,7 @@ public record ShareLimits(
                 messages,
                 Math.min(200, readAhead),
                 readAhead,
-                20_000,
+                LEASES_MAX,
                 poolBytes);
     }
 }

@@ -171,9 +171,9 @@ public record ShareSettings(
     private static final Setting<Long> LEASES_MAX = define(
             "partition.max.leases",
             "share.partition.max.record.locks",
-            wholeNumbers(1, 20_000),
+            wholeNumbers(1, ShareLimits.LEASES_MAX),
             "20000",
-            "The most leases in one partition.");
+            "The most leases in one partition. More than 20000 needs feature level 7.");
     private static final Setting<Long> SESSION = define(
             "session.timeout.ms",
             "share.session.timeout.ms",
@@ -292,8 +292,15 @@ public record ShareSettings(
             BACKOFF_MAX.name(),
             "30000");
 
-    private static final Map<String, String> SQS_DEFAULTS =
-            Map.of(RETRIES.name(), TextType.UNLIMITED, BACKOFF.name(), "0", ISOLATED.name(), "false");
+    private static final Map<String, String> SQS_DEFAULTS = Map.of(
+            RETRIES.name(),
+            TextType.UNLIMITED,
+            BACKOFF.name(),
+            "0",
+            ISOLATED.name(),
+            "false",
+            LEASES_MAX.name(),
+            Integer.toString(ShareLimits.LEASES_MAX));
 
     /** The canonical values that release 3.0.0 would ignore or could not parse, by the name of their setting. */
     private static final Map<String, Predicate<String>> QUEUE_OPERATIONS_VALUES = Map.of(
@@ -385,20 +392,29 @@ public record ShareSettings(
      * @throws ApiException {@code POLICY_VIOLATION}
      */
     public static void requireFeatureLevel(Map<String, String> changes, int featureLevel) {
-        if (featureLevel >= FeatureRange.QUEUE_OPERATIONS_LEVEL) {
+        if (featureLevel >= FeatureRange.RELEASE_5_LEVEL) {
             return;
         }
         CATALOG.canonical(changes).forEach((name, value) -> {
-            if (QUEUE_OPERATIONS_VALUES.getOrDefault(name, any -> false).test(value)) {
-                throw featureLevelTooLow(name + "=" + value, featureLevel);
+            if (featureLevel < levelOf(name, value)) {
+                throw featureLevelTooLow(name + "=" + value, levelOf(name, value), featureLevel);
             }
         });
     }
 
-    /** Returns the error for a feature that needs {@link FeatureRange#QUEUE_OPERATIONS_LEVEL}. */
-    public static ApiException featureLevelTooLow(String feature, int featureLevel) {
+    /** Returns the feature level from which all brokers can read the canonical value of a setting. */
+    private static int levelOf(String name, String value) {
+        if (name.equals(LEASES_MAX.name()) && value.matches("[0-9]{1,9}") && Integer.parseInt(value) > 20_000) {
+            return FeatureRange.RELEASE_5_LEVEL;
+        }
+        return QUEUE_OPERATIONS_VALUES.getOrDefault(name, any -> false).test(value)
+                ? FeatureRange.QUEUE_OPERATIONS_LEVEL
+                : FeatureRange.INITIAL_LEVEL;
+    }
+
+    public static ApiException featureLevelTooLow(String feature, int neededLevel, int featureLevel) {
         return new RequestError.PolicyViolation(feature + " needs feature level "
-                        + FeatureRange.QUEUE_OPERATIONS_LEVEL + ", but the cluster has level " + featureLevel
+                        + neededLevel + ", but the cluster has level " + featureLevel
                         + "; upgrade all brokers, and run `millrace cluster features upgrade`")
                 .asException();
     }

@@ -85,6 +85,33 @@ class ReadAheadTest {
     }
 
     @Test
+    void groupsWhoseWorkersHaveStoppedGiveWayAtTheNextChecks() {
+        for (int i = 0; i < 60; i++) {
+            Queue stopped = broker.create(1).produce(3_000, n -> Job.withKey(0));
+            stopped.consume(500);
+            stopped.stopWorker();
+        }
+
+        broker.pass(11);
+
+        assertHasCapacity();
+    }
+
+    @Test
+    void sqsQueueHoldsAsManyJobsInFlightAsAmazonAllows() {
+        Queue queue = new SimulatedQueues(ShareLimits.DEFAULT, 1)
+                .create(1, "defaults=sqs")
+                .produce(121_000, n -> Job.withKey(0));
+
+        int held = 0;
+        for (int i = 0; i < 200; i++) {
+            held += queue.receive(1_000).size();
+        }
+
+        assertThat(held).isEqualTo(120_000);
+    }
+
+    @Test
     void idleGroupKeepsItsReadAheadWhileMemoryIsPlentiful() {
         broker.create(1).produce(3_000, n -> Job.withKey(0)).consume(500);
         int before = broker.tracked();

@@ -787,6 +787,14 @@ class ShareStateMachineTest {
     }
 
     @Test
+    void moreLeasesThanRelease4AcceptsNeedFeatureLevel7() {
+        ShareSettings.requireFeatureLevel(Map.of("partition.max.leases", "20000"), 6);
+        ShareSettings.requireFeatureLevel(Map.of("partition.max.leases", "20001"), 7);
+        assertThatThrownBy(() -> ShareSettings.requireFeatureLevel(Map.of("partition.max.leases", "20001"), 6))
+                .hasMessageContaining("needs feature level 7");
+    }
+
+    @Test
     void pauseStopsProbesAndResumeClosesTheCircuitBreaker() {
         produce(0, 30);
         join(Map.of("circuit.breaker.failure.percent", "90"));
