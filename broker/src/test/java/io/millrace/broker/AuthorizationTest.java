@@ -156,7 +156,7 @@ class AuthorizationTest {
             entry("DeclareBrokerLost", "{'brokerId':9}"),
             entry("RecoverPartitions", "{'partitions':[{'topic':'$T'}]}"),
             entry("ChangeRole", "{'kind':'STANDBY'}"),
-            entry("UpgradeFeatures", "{'featureLevel':6}"),
+            entry("UpgradeFeatures", "{'featureLevel':7}"),
             entry("AddVoter", "{'brokerId':1}"),
             entry("RemoveVoter", "{'brokerId':9}"),
             entry("AlterBrokerConfig", "{'settings':{'capacity-percent':'100'}}"),

@@ -531,7 +531,8 @@ class ControllerDecisionsTest {
     @Test
     void onlyTheFirstRegistrationSetsTheFeatureLevel() {
         assertThat(register(cluster(), live(1), Optional.empty(), broker(1)))
-                .isEqualTo(new ControllerResult.Submit(new MetadataCommand.BootstrapFeatureLevel(1, 6, broker(1))));
+                .isEqualTo(new ControllerResult.Submit(
+                        new MetadataCommand.BootstrapFeatureLevel(1, FeatureRange.SUPPORTED.max(), broker(1))));
         assertThat(register(cluster(2), live(1), Optional.empty(), broker(1)))
                 .isEqualTo(new ControllerResult.Submit(
                         new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), broker(1))));
@@ -542,7 +543,8 @@ class ControllerDecisionsTest {
         BrokerRegistration broker = Samples.withLevels(1, FeatureRange.SUPPORTED);
 
         assertThat(register(cluster(), live(1), Optional.empty(), broker))
-                .isEqualTo(new ControllerResult.Submit(new MetadataCommand.BootstrapFeatureLevel(1, 6, broker)));
+                .isEqualTo(new ControllerResult.Submit(
+                        new MetadataCommand.BootstrapFeatureLevel(1, FeatureRange.SUPPORTED.max(), broker)));
         assertThat(replyOf(register(cluster(2), live(1), Optional.empty(), broker)))
                 .asString()
                 .contains("feature level 1", "run release 3.0.0");

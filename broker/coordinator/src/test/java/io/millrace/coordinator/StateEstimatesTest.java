@@ -150,7 +150,6 @@ class StateEstimatesTest {
                 .sum();
         estimate -= machine.get() instanceof ShareStateMachine ? count * SHARE_GROUP_RESERVE_BYTES : 0;
 
-        var _ = liveBytes(); // The first call loads the classes of JMX, which would hide a part of the state.
         long withState = liveBytes();
         machine.set(factory.get());
         long measured = withState - liveBytes();
@@ -161,6 +160,7 @@ class StateEstimatesTest {
 
     /** Returns the total of a class histogram. The heap's own figure includes garbage that a collection has left. */
     private static long liveBytes() {
+        System.gc(); // It compacts the whole heap. The histogram's own collection can leave fillers, which it counts.
         try {
             String histogram = (String) ManagementFactory.getPlatformMBeanServer()
                     .invoke(

@@ -1,6 +1,7 @@
 package io.millrace.controller.metadata;
 
 import io.millrace.controller.setting.Setting;
+import io.millrace.protocol.FifoTopics;
 import io.millrace.protocol.TopicName;
 import java.util.List;
 import java.util.Map;

@@ -1,6 +1,7 @@
 package io.millrace.controller.metadata;
 
 import io.millrace.controller.metadata.TopicSettings.PlainRecordCompression;
+import io.millrace.protocol.FifoTopics;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionTypes;
 import java.util.Map;

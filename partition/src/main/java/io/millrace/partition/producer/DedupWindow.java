@@ -44,8 +44,8 @@ final class DedupWindow {
     static final int RECORD_BYTES = 3 * 8;
 
     /**
-     * The heap of a record: 34 bytes in the sequence, and 8 bytes of links with their average spare capacity, twice. The
-     * second is the copy for a snapshot, which all replicas can take at the same time.
+     * The heap of a record, with the average spare capacity of its arrays and its part of a snapshot's copy, which all
+     * replicas can take at the same time.
      */
     private static final int RECORD_HEAP_BYTES = 64;
 

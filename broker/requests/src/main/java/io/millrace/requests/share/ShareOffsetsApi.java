@@ -7,7 +7,6 @@ import static io.millrace.requests.group.GroupRequestValidator.checkName;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.FeatureRange;
-import io.millrace.controller.metadata.FifoTopics;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
@@ -16,6 +15,7 @@ import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.protocol.ShareLimits;
 import io.millrace.errors.GroupError;
 import io.millrace.errors.TopicError;
+import io.millrace.protocol.FifoTopics;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;

@@ -3,7 +3,7 @@ package io.millrace.broker.listener.sqs;
 import static io.millrace.broker.listener.sqs.SqsParameters.invalid;
 
 import com.google.common.hash.Hashing;
-import io.millrace.controller.metadata.FifoTopics;
+import io.millrace.protocol.FifoTopics;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.Objects;

@@ -83,7 +83,7 @@ final class QueueAttributeActions {
         Executor executor = groups.executorOfCall();
         return queues.byUrl(request.queueUrl(), call)
                 .thenComposeAsync(
-                        queue -> Collections.disjoint(names, FROM_GROUP) && !countsHeld(names, queue)
+                        queue -> Collections.disjoint(names, FROM_GROUP) && !countsDelayedRecords(names, queue)
                                 ? read(names, queue, ShareGroupDescription.getDefaultInstance(), call)
                                 : groups.describe(queue.name(), call)
                                         .thenComposeAsync(group -> read(names, queue, group, call), executor),
@@ -100,15 +100,16 @@ final class QueueAttributeActions {
         long notVisible = started.stream()
                 .mapToLong(it -> it.getLeased() + it.getDelayed())
                 .sum();
-        boolean countsHeld = countsHeld(names, queue);
+        boolean countsDelayedRecords = countsDelayedRecords(names, queue);
         CompletionStage<Long> unstarted =
-                (names.contains(QueueAttributes.VISIBLE) || countsHeld) && started.size() < queue.partitions()
+                (names.contains(QueueAttributes.VISIBLE) || countsDelayedRecords) && started.size() < queue.partitions()
                         ? countOutside(started, queue, call)
                         : CompletableFuture.completedFuture(0L);
         CompletionStage<Long> scheduled = names.contains(QueueAttributes.DELAYED)
                 ? countScheduled(queue, call)
                 : CompletableFuture.completedFuture(0L);
-        CompletionStage<Long> recent = countsHeld ? countRecent(queue, call) : CompletableFuture.completedFuture(0L);
+        CompletionStage<Long> recent =
+                countsDelayedRecords ? countRecent(queue, call) : CompletableFuture.completedFuture(0L);
         // The group has not scanned the messages that it holds back. The other recent ones are purged or delivered.
         CompletionStage<Long> held = recent.thenCombine(
                 unstarted,
@@ -141,7 +142,7 @@ final class QueueAttributeActions {
     }
 
     /** Returns whether an attribute depends on the messages that the group holds back for the queue's delay. */
-    private static boolean countsHeld(Set<String> names, SqsQueue queue) {
+    private static boolean countsDelayedRecords(Set<String> names, SqsQueue queue) {
         return queue.delaysInGroup()
                 && queue.delaySeconds() > 0
                 && (names.contains(QueueAttributes.VISIBLE) || names.contains(QueueAttributes.DELAYED));

@@ -1,9 +1,9 @@
 package io.millrace.broker.listener.sqs;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
-import io.millrace.controller.metadata.FifoTopics;
 import io.millrace.errors.GroupError;
 import io.millrace.errors.TopicError;
+import io.millrace.protocol.FifoTopics;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.CreateTopicRequest;

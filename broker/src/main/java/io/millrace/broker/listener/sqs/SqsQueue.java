@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.sqs;
 
 import io.millrace.controller.metadata.FeatureRange;
-import io.millrace.controller.metadata.FifoTopics;
+import io.millrace.protocol.FifoTopics;
 import java.util.Map;
 
 /**

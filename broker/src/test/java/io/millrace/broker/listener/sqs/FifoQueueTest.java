@@ -3,7 +3,7 @@ package io.millrace.broker.listener.sqs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.controller.metadata.FifoTopics;
+import io.millrace.protocol.FifoTopics;
 import io.millrace.protocol.v1.AlterShareGroupRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.CreateTopicRequest;

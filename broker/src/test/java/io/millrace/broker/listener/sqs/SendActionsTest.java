@@ -3,8 +3,8 @@ package io.millrace.broker.listener.sqs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
-import io.millrace.controller.metadata.FifoTopics;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.FifoTopics;
 import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.ListScheduledMessagesRequest;

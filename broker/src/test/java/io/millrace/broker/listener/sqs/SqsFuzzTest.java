@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.millrace.controller.metadata.FeatureRange;
-import io.millrace.controller.metadata.FifoTopics;
+import io.millrace.protocol.FifoTopics;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;

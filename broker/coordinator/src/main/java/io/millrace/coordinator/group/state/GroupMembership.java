@@ -155,7 +155,8 @@ final class GroupMembership {
         MemberSettings membership = requested
                 .map(changed -> changed.withTimeoutsNotBelow(member.settings()))
                 .orElse(member.settings());
-        Optional<ApiError> problem = requested.flatMap(changed -> validate(changed, member.settings()));
+        Optional<ApiError> problem = requested.flatMap(changed ->
+                validate(changed, member.settings()).or(() -> checkFilter(key.group(), key.memberId(), changed)));
         if (problem.isPresent()) {
             return rejected(problem.get());
         }
@@ -236,7 +237,7 @@ final class GroupMembership {
             Optional<StoredKafkaConsumer> kafkaConsumer,
             Optional<StoredClient> nativeClient,
             DecisionBuilder decision) {
-        Optional<ApiError> problem = validate(membership, membership).or(() -> checkFilter(name, membership));
+        Optional<ApiError> problem = validate(membership, membership).or(() -> checkFilter(name, memberId, membership));
         if (problem.isPresent()) {
             return problem;
         }
@@ -271,10 +272,12 @@ final class GroupMembership {
         return Optional.empty();
     }
 
-    private Optional<ApiError> checkFilter(String group, MemberSettings joining) {
+    private Optional<ApiError> checkFilter(String group, String memberId, MemberSettings requested) {
         return table.group(group).stream()
-                .flatMap(known -> known.members().values().stream())
-                .filter(member -> !member.temporarilyLeft() && member.settings().hasFilterConflictWith(joining))
+                .flatMap(known -> known.members().entrySet().stream())
+                .filter(member -> !member.getKey().equals(memberId))
+                .map(Map.Entry::getValue)
+                .filter(member -> !member.temporarilyLeft() && member.settings().hasFilterConflictWith(requested))
                 .findAny()
                 .map(member -> new RequestError.InvalidRequest(
                         "filter",

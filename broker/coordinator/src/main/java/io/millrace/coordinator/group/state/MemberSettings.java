@@ -1,5 +1,8 @@
 package io.millrace.coordinator.group.state;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.common.hash.Hashing;
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.StoredMember;
 import io.millrace.coordinator.format.StoredSubscriber;
@@ -72,7 +75,7 @@ public record MemberSettings(
 
     /** Returns a hash that is not 0. It is stored, so the function must never change. */
     public static long hashOf(String filter) {
-        return 1L << 32 | Integer.toUnsignedLong(filter.hashCode());
+        return Hashing.farmHashFingerprint64().hashString(filter, UTF_8).asLong() | 1;
     }
 
     static MemberSettings of(StoredMember stored) {

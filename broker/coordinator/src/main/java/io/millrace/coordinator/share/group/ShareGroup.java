@@ -108,7 +108,7 @@ final class ShareGroup {
     private final ScanPlanner scans;
     private final RetryLanes retries;
     private final EvictionPolicy eviction;
-    private final QueueRules queueRules;
+    private final FifoOrder fifoOrder;
     final DeadLetterPlanner deadLetters;
     private final SafeDefaults defaults;
     private final MessageExpiry expiry;
@@ -148,7 +148,7 @@ final class ShareGroup {
         this.scans = new ScanPlanner(state, context, lanePlanner);
         this.retries = new RetryLanes(state, context);
         this.eviction = new EvictionPolicy(state, context, retries);
-        this.queueRules = new QueueRules(state, context);
+        this.fifoOrder = new FifoOrder(state, context);
         this.deadLetters = new DeadLetterPlanner(state, context);
         this.defaults = new SafeDefaults(state, context);
         this.expiry = new MessageExpiry(state, context, scans);
@@ -199,7 +199,6 @@ final class ShareGroup {
                     .putAllOverrides(new TreeMap<>(poll.getNewGroupSettingsMap()))
                     .putAllOverrides(state.header().getOverridesMap()));
         }
-        queueRules.adoptDefaults(poll);
         // Otherwise, the empty polls of two principals would replace each other as the consumer.
         if (state.header().getConsumerHost().isEmpty()) {
             state.recordConsumer(CommonMessages.decode(poll.getRunAs()), true);
@@ -346,7 +345,7 @@ final class ShareGroup {
                         ? Optional.of(caller)
                         : state.deadLetterAuthor().map(CommonMessages::encode));
         state.write(header);
-        queueRules.orderIfFifo();
+        fifoOrder.orderIfFifo();
         scans.failedExpressions.onSettingsChanged(before, state.settings().values());
         // An operator that resumes a group expects deliveries. If the outage continues, the breaker opens again.
         if (state.settings().breakerPercent() == 0
@@ -429,7 +428,7 @@ final class ShareGroup {
                 eviction.check(/* hasMembers= */ !members.isEmpty());
                 lanePlanner.checkAll();
                 leases.storeRemainingTimes();
-                defaults.completeCursors();
+                defaults.inferSkippedRecords();
             }
             backlog = isActive() ? BacklogReport.of(state, context.nowMillis()) : BacklogReport.EMPTY;
             isFull = isActive() && new MemoryBudget(state, context).isFull();
@@ -450,7 +449,7 @@ final class ShareGroup {
             chargeOwner();
             return;
         }
-        queueRules.orderIfFifo();
+        fifoOrder.orderIfFifo();
         boolean unused =
                 state.cursors.isEmpty() && state.ranges.isEmpty() && state.lanes.laneCount() == 0 && members.isEmpty();
         if (unused != (state.header().getUnusedSinceMillis() != 0)) {
@@ -522,7 +521,7 @@ final class ShareGroup {
     Optional<ApiError> checkSettings(Map<String, String> changes) {
         Map<String, String> replaced = new HashMap<>(state.header().getOverridesMap());
         replaced.keySet().retainAll(changes.keySet());
-        return queueRules
+        return fifoOrder
                 .check(changes)
                 .or(() -> state.memory.check(GroupMemory.Part.SETTINGS, bytesOf(changes) - bytesOf(replaced)));
     }

@@ -23,6 +23,7 @@ import io.millrace.coordinator.share.state.GroupMemory;
 import io.millrace.coordinator.share.state.MessageIndex;
 import io.millrace.coordinator.share.state.MessageMap;
 import io.millrace.coordinator.share.state.MessageRange;
+import io.millrace.coordinator.share.state.SafeDefaults;
 import io.millrace.coordinator.share.state.ShareContext;
 import io.millrace.coordinator.share.state.ShareGroupState;
 import io.millrace.protocol.PartitionKey;
@@ -97,6 +98,7 @@ public final class LeaseManager {
 
     private final ShareGroupState state;
     private final ShareContext context;
+    private final SafeDefaults defaults;
     private final CircuitBreaker breaker;
     private final LastAttempts lastAttempts;
     private final RescanControl rescans;
@@ -121,6 +123,7 @@ public final class LeaseManager {
         this.rescans = rescans;
         this.state = state;
         this.context = context;
+        this.defaults = new SafeDefaults(state, context);
         this.breaker = breaker;
         this.lastAttempts = new LastAttempts(state, context);
         this.waiters = new WaitingRequests(state, context);
@@ -869,7 +872,7 @@ public final class LeaseManager {
         state.count(
                 Outcome.RETRIED,
                 held.stream()
-                        .filter(range -> breaker.isOpen() || range.attempts() <= settings.retriesMax())
+                        .filter(range -> breaker.isOpen() || defaults.hasRetryLeft(range))
                         .mapToLong(MessageRange::size)
                         .sum());
         state.transition(held, message -> {
@@ -884,7 +887,7 @@ public final class LeaseManager {
             }
             // A consumer that chooses the duration 0 wants the message to be available at once.
             long backoffMillis = lease.getLeaseMillis() == 0 ? 0 : settings.backoffAfter(message.attempts());
-            return message.attempts() > settings.retriesMax()
+            return !defaults.hasRetryLeft(message)
                     ? failed(message, reason)
                     : delayed(message, delayMillis.orElse(backoffMillis))
                             .setMemberId(lateMemberId)

@@ -395,11 +395,13 @@ public final class LanePlanner {
     }
 
     /**
-     * Removes the offsets that retention has deleted, and counts them as lost. It removes them only from the front of a
-     * lane. The table knows only the newest chunk with each fingerprint, so removing a later chunk would lose the
-     * fingerprints of earlier ones.
+     * Removes the offsets that retention has deleted, and counts them as lost. With key order, it removes them only
+     * from the front of a lane. The table knows only the newest chunk with each fingerprint, so removing a later chunk
+     * would lose the fingerprints of earlier ones.
+     *
+     * @return whether it has removed any offset
      */
-    void dropBelow(PartitionKey partition, long logStartOffset) {
+    boolean dropBelow(PartitionKey partition, long logStartOffset) {
         List<StoredLanes.Trim.Builder> trims = new ArrayList<>();
         long lost = 0;
         for (Lane lane : state.lanes.of(partition)) {
@@ -408,12 +410,13 @@ public final class LanePlanner {
                     lost += chunk.offsets.between(0, logStartOffset).count();
                     trims.add(newTrim(chunk).setFirstOffset(logStartOffset));
                 }
-                if (chunk.offsets.end() > logStartOffset) {
+                if (chunk.offsets.end() > logStartOffset && state.settings().keyOrdered()) {
                     break;
                 }
             }
         }
         write(partition, trims, lost);
+        return !trims.isEmpty();
     }
 
     private static StoredLanes.Trim.Builder newTrim(Chunk chunk) {

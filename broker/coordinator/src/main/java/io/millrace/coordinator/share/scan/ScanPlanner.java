@@ -267,9 +267,7 @@ public final class ScanPlanner {
 
     /** Finishes the messages below an offset that are in lanes or have not been scanned, because they have expired. */
     public void skipExpired(PartitionKey key, long firstUnexpired) {
-        while (state.lanes.startOffset(key, firstUnexpired) < firstUnexpired) {
-            lanePlanner.dropBelow(key, firstUnexpired);
-        }
+        while (lanePlanner.dropBelow(key, firstUnexpired)) {} // Each call writes one record of a bounded size.
         StoredCursor cursor = state.cursors.get(key);
         long position = cursor == null ? ShareEffect.UNDECIDED : cursor.getPosition();
         if (cursor != null && position < firstUnexpired && (position >= 0 || position == ShareEffect.EARLIEST)) {

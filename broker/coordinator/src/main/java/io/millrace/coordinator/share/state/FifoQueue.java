@@ -2,8 +2,8 @@ package io.millrace.coordinator.share.state;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.FeatureRange;
-import io.millrace.controller.metadata.FifoTopics;
 import io.millrace.controller.metadata.TopicSetting;
+import io.millrace.protocol.FifoTopics;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 

@@ -18,6 +18,7 @@ import java.util.TreeMap;
  */
 public final class SafeDefaults {
     private static final String START = "auto.offset.reset";
+    private static final String RETRIES = "max.retries";
     private static final String DEAD_LETTERS = "dead.letters";
     private static final String COPY = "dead.letter.copy";
     private static final String HEADERS = "dead.letter.headers";
@@ -44,6 +45,17 @@ public final class SafeDefaults {
         return state.settings().kafkaDefaults()
                 ? started.setSkippedEnd(Math.max(cursor.getSkippedEnd(), skips ? foundOffset : 0))
                 : started;
+    }
+
+    /**
+     * Returns whether a message whose lease has failed gets another delivery. The default limit does not apply to a poll,
+     * because an SQS client sees a limit and its dead letters only if they have a named topic.
+     */
+    public boolean hasRetryLeft(MessageRange leased) {
+        return leased.attempts() <= state.settings().retriesMax()
+                || (leased.delivery().getIsPolled()
+                        && isDefault(RETRIES)
+                        && state.settings().deadLetterTopic().isEmpty());
     }
 
     public boolean writesDeadLetters(long topicId) {
@@ -89,7 +101,7 @@ public final class SafeDefaults {
      * Completes the cursors that come from release 4.0.0 or from a backup, which do not store what was skipped. With
      * Kafka's defaults, that can be any earlier record, unless the topic already deletes what this group has passed.
      */
-    public void completeCursors() {
+    public void inferSkippedRecords() {
         if (!state.settings().kafkaDefaults()
                 || !(isDefault(START)
                         || (isDefault(DEAD_LETTERS) && !state.settings().deadLetters()))) {

@@ -74,6 +74,19 @@ class GroupStateMachineTest {
         return new MemberSettings(new TreeSet<>(Set.of("t")), "", id, "", "", SESSION, REBALANCE, Optional.empty());
     }
 
+    private static MemberSettings filtering(String filter, String topic) {
+        return new MemberSettings(
+                new TreeSet<>(Set.of(topic)),
+                "",
+                "",
+                "",
+                "",
+                SESSION,
+                REBALANCE,
+                Optional.empty(),
+                MemberSettings.hashOf(filter));
+    }
+
     private static MemberSettings matching(String pattern) {
         return new MemberSettings(new TreeSet<>(), pattern, "", "", "", SESSION, REBALANCE, Optional.empty());
     }
@@ -107,6 +120,18 @@ class GroupStateMachineTest {
         return GroupFixtures.expect(reply, GroupReply.OffsetsCommitted.class)
                 .getOutcomesList()
                 .get(0);
+    }
+
+    @Test
+    void memberCannotSubscribeToATopicWhoseMembersHaveAnotherFilter() {
+        assigned(join("a", filtering("key == 'Aa'", "t")));
+        long epoch = assigned(join("b", filtering("key == 'BB'", "other"))).getMemberEpoch();
+
+        GroupReply reply =
+                handle(GroupFixtures.heartbeat(G, "b", epoch, Optional.of(filtering("key == 'BB'", "t")), Set.of()));
+
+        assertThat(errorOf(reply)).isInstanceOf(RequestError.InvalidRequest.class);
+        assigned(handle(GroupFixtures.heartbeat(G, "b", epoch, Optional.of(filtering("true", "other")), Set.of())));
     }
 
     @Test

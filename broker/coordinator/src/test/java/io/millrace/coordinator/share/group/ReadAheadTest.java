@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -109,6 +110,22 @@ class ReadAheadTest {
         }
 
         assertThat(held).isEqualTo(120_000);
+    }
+
+    /** With key order, the expired jobs leave only when they reach the front of their lane. */
+    @ParameterizedTest
+    @CsvSource({"none, 1900", "key, 2000"})
+    @Timeout(60)
+    void jobsExpireInALaneOfRetriesThatIsNotInTheOrderOfOffsets(String ordering, long backlog) {
+        Queue queue = broker.create(1, "ordering=" + ordering, "retry.backoff.ms=60000")
+                .produce(2_000, n -> Job.withKey(1 + n));
+        List<Lease> leases = queue.hold(2_000);
+        queue.settle(leases.subList(1_000, 2_000), Action.RELEASE);
+        queue.settle(leases.subList(0, 1_000), Action.RELEASE);
+
+        queue.expireBelow(100);
+
+        assertThat(queue.reportedBacklog()).isEqualTo(backlog);
     }
 
     @Test

@@ -795,6 +795,18 @@ class ShareStateMachineTest {
     }
 
     @Test
+    void pollLeavesTheRetriesOfTheMembersUnchanged() {
+        join(Map.of("max.retries", "1"));
+        assertThat(poll("p", 1, 1_000)).isEmpty();
+        produce(0, 1);
+
+        assertThat(acquire("a", 1)).containsExactly(0L);
+        settle("a", Action.RELEASE, 0);
+
+        assertThat(acquire("a", 1)).as("during the default backoff").isEmpty();
+    }
+
+    @Test
     void pauseStopsProbesAndResumeClosesTheCircuitBreaker() {
         produce(0, 30);
         join(Map.of("circuit.breaker.failure.percent", "90"));

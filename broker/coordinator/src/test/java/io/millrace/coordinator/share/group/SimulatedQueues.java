@@ -3,6 +3,7 @@ package io.millrace.coordinator.share.group;
 import io.millrace.common.memory.MemoryPool;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareCommand.Action;
 import io.millrace.coordinator.format.ShareReply;
@@ -26,7 +27,12 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.UUID;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -242,6 +248,21 @@ final class SimulatedQueues {
             var command = ShareCommands.acquire(name, "worker", topicId, count, 0);
             command.getAcquireBuilder().setBytesMax(Integer.MAX_VALUE);
             return Lease.listOf(coordinator.send(command).getAcquired());
+        }
+
+        /** Makes this an SQS queue with a retention period, in which the first jobs of partition 0 have expired. */
+        void expireBelow(long offset) {
+            var settings = new TreeMap<>(Map.of("sqs.created.seconds", "1", "retention.ms", "86400000"));
+            var topic = new TopicMetadata(name, topicId, new UUID(0, topicId), 1, List.of(List.of(1)), settings);
+            var topics = new TreeMap<>(Map.of(name, topic));
+            metadata = new ClusterMetadata(
+                    Optional.empty(), 0, OptionalInt.empty(), new TreeMap<>(), new TreeSet<>(), topics, topicId);
+            coordinator.run(coordinator.machine.metadataChanged(metadata, nowMillis));
+            var command = ShareCommands.describe(name);
+            command.getDescribeBuilder()
+                    .setFirstUnexpired(ShareCommands.startOffsets(
+                            ShareCommands.subscribedTopic(name, topicId, 1), Map.of(0, offset)));
+            coordinator.send(command);
         }
 
         void stopWorker() {

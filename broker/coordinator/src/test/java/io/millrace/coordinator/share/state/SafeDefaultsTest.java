@@ -64,7 +64,7 @@ class SafeDefaultsTest {
     private StoredCursor completedCursor(Map<String, String> topicSettings) {
         configure(Map.of(), topicSettings);
         state.write(cursorAt(10));
-        defaults.completeCursors();
+        defaults.inferSkippedRecords();
         return state.cursors.firstEntry().getValue();
     }
 

@@ -1,6 +1,5 @@
 package io.millrace.coordinator.share.group;
 
-import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.share.state.ShareContext;
 import io.millrace.coordinator.share.state.ShareGroupState;
 import io.millrace.errors.ApiError;
@@ -8,16 +7,15 @@ import io.millrace.errors.RequestError;
 import java.util.Map;
 import java.util.Optional;
 
-/** The rules that give the group of an SQS queue SQS's behavior, whichever protocol or release has created it. */
-final class QueueRules {
+/** The rules that keep the group of a FIFO queue ordered, whichever protocol or release has created it. */
+final class FifoOrder {
     private static final String ORDERING = "ordering";
     private static final String BY_KEY = "key";
-    private static final String DEFAULTS = "defaults";
 
     private final ShareGroupState state;
     private final ShareContext context;
 
-    QueueRules(ShareGroupState state, ShareContext context) {
+    FifoOrder(ShareGroupState state, ShareContext context) {
         this.state = state;
         this.context = context;
     }
@@ -36,21 +34,5 @@ final class QueueRules {
                 ? Optional.empty()
                 : Optional.of(new RequestError.InvalidRequest(
                         ORDERING, "must be key in the group of a FIFO queue; use a group with another name"));
-    }
-
-    /**
-     * Gives the group the defaults of a poll. Those of other protocols limit the retries, and an SQS client would see
-     * neither that limit nor the dead letters. It sees both if they have a named topic, so such a group keeps its
-     * limit. So does one for which an operator has chosen {@code defaults=millrace}.
-     */
-    void adoptDefaults(ShareCommand.Poll poll) {
-        String wanted = poll.getNewGroupSettingsOrDefault(DEFAULTS, "");
-        boolean hasChoice =
-                state.header().containsOverrides(DEFAULTS) && !state.settings().kafkaDefaults();
-        if (wanted.equals("sqs")
-                && !hasChoice
-                && state.settings().deadLetterTopic().isEmpty()) {
-            state.write(state.header().toBuilder().putOverrides(DEFAULTS, wanted));
-        }
     }
 }
