@@ -80,11 +80,15 @@ final class AcquisitionWindow {
         int freeSlots = (hasCaughtUp ? IN_FLIGHT_MAX : 1) - slots.size();
         int freeCredits = credits;
         long freeBytes = totalBytesLimit - sentBytes;
+        boolean hasSmallSlot = false;
         for (Slot slot : slots) {
+            hasSmallSlot |= slot.limits.bytesMax() < Acquisition.BYTES_MAX;
             freeCredits -= slot.creditsInUse();
             freeBytes -= slot.limits.bytesMax();
         }
-        if (freeSlots <= 0 || freeCredits <= 0 || freeBytes <= 0) {
+        // A request gets one message even if that exceeds its bytes. Several small ones would each exceed the limit.
+        long bytesMin = hasSmallSlot ? Acquisition.BYTES_MAX : 1;
+        if (freeSlots <= 0 || freeCredits <= 0 || freeBytes < bytesMin) {
             return Optional.empty();
         }
         List<Long> inFlight = slots.stream()

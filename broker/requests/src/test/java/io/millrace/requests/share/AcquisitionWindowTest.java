@@ -54,6 +54,26 @@ class AcquisitionWindowTest {
         assertThat(window.nextLimits().orElseThrow().messagesMax()).isEqualTo(2);
     }
 
+    /**
+     * A request gets one message even if that exceeds its bytes, so each small request can exceed the client's limit.
+     */
+    @Test
+    void onlyOneRequestAtATimeGetsTheRestOfTheBytes() {
+        window.onRequest(ReceiveRequest.newBuilder()
+                .setCredits(100)
+                .setTotalBytesLimit(2 << 20)
+                .build());
+        deliver(startAll().getFirst(), 2);
+        window.onSent(1_000_000);
+        List<AcquisitionWindow.Slot> fullAndRest = startAll();
+        assertThat(fullAndRest).hasSize(2);
+
+        deliver(fullAndRest.getFirst(), 2);
+        window.onSent(1_000_000);
+
+        assertThat(startAll()).isEmpty();
+    }
+
     private void grant(int credits) {
         window.onRequest(ReceiveRequest.newBuilder().setCredits(credits).build());
     }
