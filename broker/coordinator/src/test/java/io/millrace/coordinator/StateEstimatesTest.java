@@ -37,11 +37,13 @@ import javax.management.JMException;
 import javax.management.ObjectName;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Compares what state machines charge with the live heap. An estimate may be up to twice as high, but not lower. */
 @Tag("slow")
+@Isolated
 class StateEstimatesTest {
     /** For the noise of the measurement. */
     private static final double RATIO_MIN = 0.95;

@@ -239,12 +239,43 @@ class WhoMayDeleteTest {
     @Test
     void expiredMessagesAreNeitherCountedNorDelivered() {
         createQueue("brief", Map.of("MessageRetentionPeriod", "3600"));
+        alterTopic("brief", "message.timestamp.type", "CreateTime");
         // A recent message shares the segment, so retention cannot delete the old ones.
         produce("brief", 1, now() - 2 * HOUR_MILLIS, now());
         assertThat(counts("brief")).containsExactly(1, 0);
 
         assertThat(receive("brief", 600)).extracting(Message::body).containsExactly("1");
         assertThat(counts("brief")).containsExactly(0, 1);
+    }
+
+    @Test
+    void jobWithAnOldTimestampGetsTheWholePeriod() {
+        createQueue("replayed", Map.of("MessageRetentionPeriod", "3600"));
+
+        produce("replayed", 1, now() - 2 * HOUR_MILLIS, now());
+
+        assertThat(counts("replayed")).containsExactly(2, 0);
+    }
+
+    @Test
+    void routesIntoAFifoQueueKeepDistinctJobsWithTheSameId() {
+        var routes = RouteServiceGrpc.newBlockingStub(broker.channel());
+        createQueue("merged.fifo", Map.of("FifoQueue", "true"));
+        for (String source : List.of("east", "west")) {
+            createQueue(source + ".fifo", Map.of("FifoQueue", "true"));
+            sqs.sendMessage(it -> it.queueUrl(source + ".fifo")
+                    .messageBody(source)
+                    .messageGroupId(source)
+                    .messageDeduplicationId("order-1"));
+            routes.createRoute(CreateRouteRequest.newBuilder()
+                    .setName(source)
+                    .setSourceTopic(source + ".fifo")
+                    .setTargetTopic("merged.fifo")
+                    .setFromBeginning(true)
+                    .build());
+        }
+
+        Await.untilAsserted(() -> assertThat(counts("merged.fifo")).containsExactly(2, 0));
     }
 
     @Test

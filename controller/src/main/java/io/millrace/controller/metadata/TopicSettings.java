@@ -112,6 +112,11 @@ public final class TopicSettings {
             all.putIfAbsent(MESSAGE_TIMESTAMP_AFTER_MAX_MS.name(), difference);
             all.putIfAbsent(MESSAGE_TIMESTAMP_BEFORE_MAX_MS.name(), difference);
         }
+        if (isSqsQueue(overrides)
+                && overrides.getOrDefault(RETENTION_MS.name(), UNLIMITED).matches("[0-9]+")) {
+            // A message expires by its timestamp, and its age in the queue must start when it arrives.
+            all.putIfAbsent(MESSAGE_TIMESTAMP_TYPE.name(), "LogAppendTime");
+        }
         if (!retentionGroups(overrides).isEmpty()) {
             // The broker's default limits would delete unfinished messages.
             all.putIfAbsent(RETENTION_MS.name(), UNLIMITED);
@@ -121,6 +126,12 @@ public final class TopicSettings {
         this.written = Map.copyOf(overrides);
         this.validatesSchemas = !values.isDefault(TopicSetting.KEY_SCHEMA_VALIDATION)
                 || !values.isDefault(TopicSetting.VALUE_SCHEMA_VALIDATION);
+    }
+
+    /** Returns whether an SQS client has created or changed the topic with these overrides. */
+    public static boolean isSqsQueue(Map<String, String> overrides) {
+        return overrides.containsKey(TopicSetting.SQS_CREATED_SECONDS.name())
+                || overrides.containsKey(TopicSetting.SQS_MODIFIED_SECONDS.name());
     }
 
     /**

@@ -52,8 +52,8 @@ public final class ProducerTable {
     public static final int PRODUCER_BYTES = 160;
 
     /**
-     * How many of the latest internal producers never expire. A coordinator retries a write for as long as it takes, and
-     * does not report when it has finished with an id. Replicas must agree on this number, so it must never change.
+     * How many of the latest internal producers never expire. A coordinator retries a write for as long as it takes,
+     * and does not report when it has finished with an id. Replicas must agree on this number, so it must never change.
      */
     static final int INTERNAL_PRODUCERS_KEPT = 256;
 

@@ -25,7 +25,9 @@ public final class FifoTopics {
         return isFifo(topic) && DEDUPLICATION_HEADER.equals(settings.get(HEADER_SETTING));
     }
 
-    /** Returns the defaults of a topic. There are none if its overrides turn deduplication off or name another header. */
+    /**
+     * Returns the defaults of a topic. There are none if its overrides turn deduplication off or name another header.
+     */
     public static Map<String, String> defaultsOf(String topic, Map<String, String> overrides) {
         boolean applies = isFifo(topic)
                 && overrides.getOrDefault(HEADER_SETTING, DEDUPLICATION_HEADER).equals(DEDUPLICATION_HEADER)

@@ -30,7 +30,9 @@ final class RecordVariables implements CelVariableResolver {
     private static final ExpressionError UNDECODABLE =
             ExpressionError.of("the value does not fit its schema, or is too large or too deep to decode");
 
-    /** The read runs again when the schema is loaded. It should continue now, to find the other schemas that it needs. */
+    /**
+     * The read runs again when the schema is loaded. It should continue now, to find the other schemas that it needs.
+     */
     private static final ExpressionError PENDING = ExpressionError.missing("the schema is being loaded");
 
     private final StoredRecord record;

@@ -31,6 +31,7 @@ import io.millrace.node.capacity.PerOwner;
 import io.millrace.node.security.quota.Quotas;
 import io.millrace.node.security.quota.StorageQuota;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.FifoTopics;
 import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
@@ -274,7 +275,7 @@ public final class RouteWorker {
         List<StoredRecord> letters = deadLetters(step, read.records());
         Owner payer = access.payer(step.runAs());
         List<CompletableFuture<Void>> writes = new ArrayList<>();
-        byTarget(step.progress(), read.records())
+        byTarget(step.progress(), copiesOf(step, read.records()))
                 .forEach((partition, batch) -> writes.add(write(
                         payer, step.writeId(), new PartitionKey(step.route().getTargetId(), partition), batch)));
         if (!letters.isEmpty()) {
@@ -297,6 +298,26 @@ public final class RouteWorker {
         RouteCounts counts = new RouteCounts(found - letters.size(), 0, rejected, pending.size() - found, "");
         return CompletableFuture.allOf(writes.toArray(CompletableFuture<?>[]::new))
                 .thenApply(done -> new StepResult.Copied(counts));
+    }
+
+    /**
+     * Removes SQS's deduplication ids from the copies for a FIFO queue. An id is unique only in the queue to which it
+     * was sent, and only for five minutes, so the target would drop distinct jobs.
+     */
+    private static List<StoredRecord> copiesOf(RouteEffect.Step step, List<StoredRecord> records) {
+        if (!FifoTopics.isFifo(step.route().getTarget())) {
+            return records;
+        }
+        return records.stream()
+                .map(record -> new StoredRecord(
+                        record.offset(),
+                        record.timestampMillis(),
+                        record.key(),
+                        record.value(),
+                        record.headers().stream()
+                                .filter(header -> !header.key().equals(FifoTopics.DEDUPLICATION_HEADER))
+                                .toList()))
+                .toList();
     }
 
     /** Fails if a record is left out. It exceeds the request size, so it cannot become a dead letter either. */

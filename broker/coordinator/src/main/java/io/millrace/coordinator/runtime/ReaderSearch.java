@@ -10,8 +10,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The response to one {@link FindReaders}, while a state machine builds it. The state machine visits each of its readers
- * once, and a reader costs time only for the queried partitions of its own topics. Not thread-safe.
+ * The response to one {@link FindReaders}, while a state machine builds it. The state machine visits each of its
+ * readers once, and a reader costs time only for the queried partitions of its own topics. Not thread-safe.
  */
 public final class ReaderSearch {
     /** The position of one reader in the partitions of a topic. */

@@ -1,10 +1,10 @@
 package io.millrace.coordinator.share;
 
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.coordinator.share.protocol.MessageLocation;
 import io.millrace.coordinator.share.protocol.ShareEffect;
 import io.millrace.coordinator.share.protocol.ShareResult;
-import io.millrace.coordinator.share.state.TopicPolicies;
 import io.millrace.coordinator.transfer.BackgroundAccess;
 import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.coordinator.transfer.TopicResolver;
@@ -15,6 +15,7 @@ import io.millrace.node.capacity.PerOwner;
 import io.millrace.node.security.RunAs;
 import io.millrace.node.security.quota.RateQuota;
 import io.millrace.node.security.quota.Throttle;
+import io.millrace.protocol.FifoTopics;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.RecordBatch;
@@ -149,11 +150,10 @@ final class DeadLetterWriter {
             List<MessageReader.Outcome> records) {
         List<StoredRecord> letters = new ArrayList<>();
         Set<MessageLocation> lost = new HashSet<>();
-        // As in SQS, a dead letter keeps its age in a standard queue, and starts a new retention period in a FIFO
-        // queue.
+        // As in SQS, a dead letter keeps its timestamp in a standard queue. A queue in which it could expire replaces
+        // it.
         boolean keepsAge = topics.find(target.topicId())
-                .filter(queue ->
-                        TopicPolicies.isSqsQueue(queue) && !queue.name().endsWith(".fifo"))
+                .filter(queue -> TopicSettings.isSqsQueue(queue.settings()) && !FifoTopics.isFifo(queue.name()))
                 .isPresent();
         for (int i = 0; i < records.size(); i++) {
             ShareEffect.FailedMessage message = effect.messages().get(i);

@@ -203,7 +203,15 @@ final class ShareGroup {
         if (state.header().getConsumerHost().isEmpty()) {
             state.recordConsumer(CommonMessages.decode(poll.getRunAs()), true);
         }
-        return scans.subscribe(poll.getTopic()).map(ShareMessages::rejected).orElseGet(() -> acquire(acquire));
+        Optional<ApiError> refusal = scans.subscribe(poll.getTopic());
+        if (refusal.isPresent()) {
+            return rejected(refusal.get());
+        }
+        // An SQS client expects the messages that were sent before its first poll, which Kafka's default would skip.
+        if (state.settings().kafkaDefaults() && !state.header().containsOverrides("auto.offset.reset")) {
+            scans.decideStart(poll.getTopic().getId(), ShareEffect.EARLIEST);
+        }
+        return acquire(acquire);
     }
 
     ShareReply settle(ShareCommand command) {

@@ -6,7 +6,9 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.PriorityQueue;
 
-/** The merge of disjoint sets of one partition's offsets into the chunks of one lane. Its work grows with their runs. */
+/**
+ * The merge of disjoint sets of one partition's offsets into the chunks of one lane. Its work grows with their runs.
+ */
 public final class OffsetMerge {
     private record Source(OffsetRuns.Reader runs, long timestampMillis) {}
 

@@ -140,7 +140,9 @@ final class FairScheduler {
         return (long) LAG_REQUESTS_MAX * messagesMax * flow.partitions.size();
     }
 
-    /** Returns the queue with the flow's next retry or the one with its oldest deliverable message, whichever is due. */
+    /**
+     * Returns the queue with the flow's next retry or the one with its oldest deliverable message, whichever is due.
+     */
     private @Nullable DeliveryQueue dueQueue(Flow flow, Predicate<PartitionKey> wanted) {
         DeliveryQueue retries = first(flow.retries.values(), wanted);
         DeliveryQueue oldest = first(flow.oldestFirst.values(), wanted);

@@ -66,7 +66,9 @@ final class DeliveryDelay {
         return stop != null && stop.offset() == position && dueMillis(partition, stop) > context.nowMillis();
     }
 
-    /** Returns the size of the next scan. The records after a stop are read in vain, so it follows the last result. */
+    /**
+     * Returns the size of the next scan. The records after a stop must be read again, so it follows the last result.
+     */
     int recordsMax(PartitionKey partition) {
         Stop stop = stops.get(partition);
         return stop == null ? Integer.MAX_VALUE : Math.max(RECORDS_MIN, 2 * stop.dueCount());

@@ -22,8 +22,8 @@ import java.util.TreeMap;
  * only their offsets, which take almost no memory, and reads them again before its cursor continues.
  *
  * <p>Invariant: <b>with key order, the messages of a key in an unsorted lane are later than all its other messages.</b>
- * A message therefore stays tracked if a later one of its key has been delivered. A retry in a lane is always the oldest
- * message of its key, see {@link RetryLanes}.
+ * A message therefore stays tracked if a later one of its key has been delivered. A retry in a lane is always the
+ * oldest message of its key, see {@link RetryLanes}.
  */
 final class Eviction {
     private final ShareGroupState state;

@@ -97,8 +97,8 @@ public final class MemoryBudget {
 
     /**
      * The number of deliverable messages that the group tries to track. <b>It is what the consumers hold, have recently
-     * finished, and will ask for next.</b> A group with priorities or fairness keys tracks {@link #readAheadMax}, because
-     * any request must be able to choose between all flows.
+     * finished, and will ask for next.</b> A group with priorities or fairness keys tracks {@link #readAheadMax},
+     * because any request must be able to choose between all flows.
      */
     final int readAhead;
 

@@ -50,8 +50,9 @@ public final class RetryLanes {
     }
 
     /**
-     * Moves the retries that wait for their backoff or their turn. A lane refuses the late acknowledgement of a poll, so
-     * due retries that accept one move only when they take a quarter of the group's limit, before they could stop scans.
+     * Moves the retries that wait for their backoff or their turn. A lane refuses the late acknowledgement of a poll,
+     * so due retries that accept one move only when they take a quarter of the group's limit, before they could stop
+     * scans.
      */
     public void moveIfNeeded() {
         int due = state.index().flows.retryCount();

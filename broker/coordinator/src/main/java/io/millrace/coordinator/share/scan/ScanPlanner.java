@@ -232,11 +232,14 @@ public final class ScanPlanner {
      * at its first fetch, because Kafka lets {@code auto.offset.reset} change between the join and that fetch.
      */
     public void decideStart(long topicId) {
+        decideStart(topicId, state.settings().startPosition());
+    }
+
+    public void decideStart(long topicId, long position) {
         cursorsOf(topicId).stream()
                 .filter(cursor -> cursor.getPosition() == ShareEffect.UNDECIDED)
                 .toList()
-                .forEach(cursor -> state.write(
-                        cursor.toBuilder().setPosition(state.settings().startPosition())));
+                .forEach(cursor -> state.write(cursor.toBuilder().setPosition(position)));
     }
 
     public void onDemand(long topicId) {

@@ -199,7 +199,8 @@ public final class MessageIndex {
             sameKey.remove(message);
             if (sameKey.isEmpty()) {
                 byKey.remove(message.stored.getKeyHash());
-            } else if (sameKey.getFirst().status() == Status.AVAILABLE) {
+            } else if (sameKey.getFirst().status() == Status.AVAILABLE
+                    || sameKey.getFirst().status() == Status.FAILED) {
                 link(sameKey.getFirst(), nowMillis);
             }
         }
@@ -239,7 +240,13 @@ public final class MessageIndex {
                         delayMillis == 0 ? Long.MAX_VALUE : nowMillis + delayMillis);
                 timers.schedule(message, Math.min(expiryMillis, message.retryAtMillis));
             }
-            case FAILED -> put(failedBySource, message.source(), message);
+            case FAILED -> {
+                // The later messages of a key run can fail first. Their dead letters must not overtake the earlier
+                // ones.
+                if (message.delivery.getCount() == 0 || oldestWithKeyOf(message).equals(message)) {
+                    put(failedBySource, message.source(), message);
+                }
+            }
             case WRITING -> put(writingByNumber, message.delivery.getWriteNumber(), message);
             default -> {}
         }

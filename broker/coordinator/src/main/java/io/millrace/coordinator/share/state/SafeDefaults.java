@@ -48,8 +48,8 @@ public final class SafeDefaults {
     }
 
     /**
-     * Returns whether a message whose lease has failed gets another delivery. The default limit does not apply to a poll,
-     * because an SQS client sees a limit and its dead letters only if they have a named topic.
+     * Returns whether a message whose lease has failed gets another delivery. The default limit does not apply to a
+     * poll, because an SQS client sees a limit and its dead letters only if they have a named topic.
      */
     public boolean hasRetryLeft(MessageRange leased) {
         return leased.attempts() <= state.settings().retriesMax()

@@ -27,16 +27,11 @@ public final class TopicPolicies {
                 () -> metadata.topics().values().stream().collect(Collectors.toMap(TopicMetadata::id, it -> it)));
     }
 
-    /** Returns whether an SQS client has created a topic or has set its attributes. */
-    public static boolean isSqsQueue(TopicMetadata topic) {
-        return topic.settings().containsKey(TopicSetting.SQS_CREATED_SECONDS.name())
-                || topic.settings().containsKey(TopicSetting.SQS_MODIFIED_SECONDS.name());
-    }
-
     /** Returns the SQS queue with a group's name, if its messages expire. */
     public Optional<ExpiringQueue> expiringQueue(String group) {
         return metadata.topic(group)
-                .filter(topic -> isSqsQueue(topic) && topic.settings().containsKey(TopicSetting.RETENTION_MS.name()))
+                .filter(topic -> TopicSettings.isSqsQueue(topic.settings())
+                        && topic.settings().containsKey(TopicSetting.RETENTION_MS.name()))
                 .map(topic -> new ExpiringQueue(
                         topic,
                         TopicSettings.of(topic.settings()).retentionMillis().orElseThrow()))

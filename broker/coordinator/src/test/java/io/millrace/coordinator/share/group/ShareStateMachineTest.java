@@ -807,6 +807,21 @@ class ShareStateMachineTest {
     }
 
     @Test
+    void deadLettersOfAKeyRunKeepTheirOrder() {
+        send(ShareCommands.alter("g", Map.of("defaults", "sqs", "ordering", "key", "max.retries", "0")));
+        produce(1, 3);
+        assertThat(poll("a", 3, 1_000)).hasSize(3);
+        assertThat(renew("a", 0, 5_000)).isTrue();
+
+        advance(1_000);
+        failOver();
+        assertThat(deadLetters).isEmpty();
+        advance(5_000);
+
+        assertThat(deadLetters).extracting(letter -> letter.location().offset()).containsExactly(0L, 1L, 2L);
+    }
+
+    @Test
     void pauseStopsProbesAndResumeClosesTheCircuitBreaker() {
         produce(0, 30);
         join(Map.of("circuit.breaker.failure.percent", "90"));

@@ -25,8 +25,8 @@ public enum Rule {
     /** Every job is finished in the end, unless its consumer has deferred it. */
     QUEUE_PROGRESS,
     /**
-     * With {@code retention.share.groups}, a record is deleted only after every stored position has passed it, and a job
-     * only after an acknowledgement or a dead letter.
+     * With {@code retention.share.groups}, a record is deleted only after every stored position has passed it, and a
+     * job only after an acknowledgement or a dead letter.
      */
     QUEUE_DELETION,
     /** While a worker asks, retries do not starve first deliveries, and first deliveries do not starve retries. */
