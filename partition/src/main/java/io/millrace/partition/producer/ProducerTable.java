@@ -165,8 +165,7 @@ public final class ProducerTable {
     }
 
     /** Returns a producer's state, including proposed batches. */
-    @Nullable
-    ProducerStateEntry latestOf(long producerId) {
+    @Nullable ProducerStateEntry latestOf(long producerId) {
         ProducerStateEntry proposedState = proposed.get(producerId);
         return proposedState != null ? proposedState : find(producerId);
     }

@@ -78,8 +78,7 @@ final class EvaluationTrace {
     }
 
     /** Returns why an evaluation without a result has failed, or null if the record only lacks what it reads. */
-    @Nullable
-    ExpressionError failure() {
+    @Nullable ExpressionError failure() {
         if (expected != null) {
             onError(expected);
         }

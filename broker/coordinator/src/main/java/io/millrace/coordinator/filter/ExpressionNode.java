@@ -34,12 +34,10 @@ final class ExpressionNode {
     final List<ExpressionNode> operands = new ArrayList<>();
 
     /** The operator that the interpreter applies directly after this node, unless that fails. */
-    @Nullable
-    ExpressionNode next;
+    @Nullable ExpressionNode next;
 
     /** The variable of the record that this node names. */
-    @Nullable
-    String variable;
+    @Nullable String variable;
 
     ExpressionNode(int id) {
         this.id = id;

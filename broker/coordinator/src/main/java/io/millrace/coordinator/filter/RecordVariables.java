@@ -76,8 +76,7 @@ final class RecordVariables implements CelVariableResolver {
     }
 
     /** Returns why a variable that was used is absent, or null. */
-    @Nullable
-    ExpressionError errorOf(String name) {
+    @Nullable ExpressionError errorOf(String name) {
         return decoded.get(name) instanceof ExpressionError error ? error : null;
     }
 

@@ -83,11 +83,9 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         /** Whether the request is at the local replica, and therefore in no queue. */
         boolean atLocalReplica;
         /** The leader that the request was sent to, or null while it waits. */
-        @Nullable
-        ActorRef<PartitionCommand> sentTo;
+        @Nullable ActorRef<PartitionCommand> sentTo;
         /** The failure that the last leader reported, if any. */
-        @Nullable
-        String problem;
+        @Nullable String problem;
 
         Pending(long id, PartitionCall call) {
             this.id = id;
@@ -120,8 +118,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         /** The number of requests that are not at a leader. */
         int waiting;
         /** The leader that has all the other requests, as far as is known. */
-        @Nullable
-        ActorRef<PartitionCommand> leader;
+        @Nullable ActorRef<PartitionCommand> leader;
 
         /** When a request without a leader may next ask the replicas to start. They can stop again at any time. */
         long nextOpenMillis = Long.MIN_VALUE;

@@ -432,8 +432,7 @@ public final class BackupRun {
         var tail = new Object() {
             long records;
 
-            @Nullable
-            StoredRecord last;
+            @Nullable StoredRecord last;
         };
         try (BackupDirectory.Output file = directory.create()) {
             LogTail.of(client, partition).forEachBatch(log.end(), batch -> {

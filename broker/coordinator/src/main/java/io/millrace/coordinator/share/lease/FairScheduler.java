@@ -97,8 +97,7 @@ final class FairScheduler {
         }
 
         /** Returns the queue to serve next, or null if the request may take no more from this level. */
-        @Nullable
-        DeliveryQueue next() {
+        @Nullable DeliveryQueue next() {
             for (Flow flow : passed == null ? level.ready : level.ready.tailSet(passed, false)) {
                 if (flow.virtualTime() > virtualTimeMax) {
                     break;
@@ -163,8 +162,7 @@ final class FairScheduler {
      * While other messages of the level are deliverable, isolated deliveries alternate with normal ones. Otherwise,
      * many isolated retries would hold up the other messages of their flow, and the lower levels that have credit.
      */
-    @Nullable
-    MessageRange nextIsolated() {
+    @Nullable MessageRange nextIsolated() {
         Predicate<PartitionKey> anywhere = reachable.or(servedElsewhere);
         if (index.hasJustIsolated()
                 && index.levels.stream()

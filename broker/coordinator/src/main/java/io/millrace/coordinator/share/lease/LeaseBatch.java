@@ -94,8 +94,7 @@ final class LeaseBatch {
     }
 
     /** Adds the first messages of a range, and returns them as a range of their own. Returns null if none is added. */
-    @Nullable
-    MessageRange add(MessageRange range, int wanted) {
+    @Nullable MessageRange add(MessageRange range, int wanted) {
         int limit = Math.min(Math.min(wanted, room()), freeLeases(range.partition()));
         if (limit <= 0 && !completesBatch(range.stored)) {
             return null;

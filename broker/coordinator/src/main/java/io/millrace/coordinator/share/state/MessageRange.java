@@ -42,11 +42,9 @@ public final class MessageRange implements Comparable<MessageRange> {
     long dueMillis = Long.MAX_VALUE;
 
     // The neighbors with the same due time.
-    @Nullable
-    MessageRange older;
+    @Nullable MessageRange older;
 
-    @Nullable
-    MessageRange newer;
+    @Nullable MessageRange newer;
 
     // MessageIndex maintains the remaining fields.
 

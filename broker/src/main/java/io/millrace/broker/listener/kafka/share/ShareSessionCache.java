@@ -52,8 +52,7 @@ final class ShareSessionCache {
         return session;
     }
 
-    @Nullable
-    ShareSession find(String group, String memberId, RequestContext caller) {
+    @Nullable ShareSession find(String group, String memberId, RequestContext caller) {
         return sessions.get(key(group, memberId, caller));
     }
 
