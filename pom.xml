@@ -73,6 +73,7 @@
     <prometheus.version>1.10.0</prometheus.version>
     <opentelemetry.version>1.69.1</opentelemetry.version>
     <aws.version>2.61.10</aws.version>
+    <httpcore.version>5.5.1</httpcore.version>
     <picocli.version>4.7.7</picocli.version>
     <leveldbjni.version>1.18.2</leveldbjni.version>
     <lz4.version>1.17.1</lz4.version>
@@ -306,6 +307,34 @@
         <groupId>org.bouncycastle</groupId>
         <artifactId>bcpkix-jdk18on</artifactId>
         <version>1.87</version>
+      </dependency>
+      <!-- The HTTP client for S3, newer than the one that the AWS SDK brings. -->
+      <dependency>
+        <groupId>org.apache.httpcomponents.client5</groupId>
+        <artifactId>httpclient5</artifactId>
+        <version>5.7</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.httpcomponents.core5</groupId>
+        <artifactId>httpcore5</artifactId>
+        <version>${httpcore.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.httpcomponents.core5</groupId>
+        <artifactId>httpcore5-h2</artifactId>
+        <version>${httpcore.version}</version>
+      </dependency>
+      <!-- The parser of settings, newer than the one that Akka brings. -->
+      <dependency>
+        <groupId>com.typesafe</groupId>
+        <artifactId>config</artifactId>
+        <version>1.4.10</version>
+      </dependency>
+      <!-- The YAML parser, newer than the one that Jackson brings. -->
+      <dependency>
+        <groupId>org.yaml</groupId>
+        <artifactId>snakeyaml</artifactId>
+        <version>2.7</version>
       </dependency>
       <!-- Recognizes byte order marks. -->
       <dependency>
