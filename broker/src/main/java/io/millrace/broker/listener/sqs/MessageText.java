@@ -7,7 +7,14 @@ import java.util.Optional;
 
 /** The text of message bodies and attributes, and its checksums. */
 final class MessageText {
+    static final int TRACE_HEADER_BYTES_MAX = 1_024;
+
     private MessageText() {}
+
+    /** Returns whether a text can be an {@code AWSTraceHeader}. */
+    static boolean isTraceHeader(String text) {
+        return !text.isEmpty() && isValid(text) && Utf8.encodedLength(text) <= TRACE_HEADER_BYTES_MAX;
+    }
 
     /** Returns whether SQS allows all characters. They are those of XML 1.0. */
     static boolean isValid(String text) {

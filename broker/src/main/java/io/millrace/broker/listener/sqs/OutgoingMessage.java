@@ -20,7 +20,6 @@ import org.jspecify.annotations.Nullable;
 record OutgoingMessage(SqsMessage message, int delaySeconds) {
     private static final int ATTRIBUTES_MAX = 10;
     private static final String TRACE_HEADER = "AWSTraceHeader";
-    private static final int TRACE_HEADER_LENGTH_MAX = 1_024;
     private static final Pattern TOKEN = Pattern.compile("\\p{Graph}{1,128}");
 
     /** The request of SendMessage, which has no id, or an entry of SendMessageBatch, which has no URL. */
@@ -55,9 +54,11 @@ record OutgoingMessage(SqsMessage message, int delaySeconds) {
      * Validates a message, and completes it with the queue's settings.
      *
      * @param sender null if the cluster has no users
+     * @param traceId the trace header of the call, or empty
      * @throws SqsException if it is invalid
      */
-    static OutgoingMessage of(Request request, SqsQueue queue, @Nullable String sender, long nowMillis) {
+    static OutgoingMessage of(
+            Request request, SqsQueue queue, @Nullable String sender, String traceId, long nowMillis) {
         String body = SqsParameters.required("MessageBody", request.messageBody());
         if (!MessageText.isValid(body)) {
             throw SqsError.INVALID_MESSAGE_CONTENTS.exception("The message body has a character that SQS does not"
@@ -83,7 +84,7 @@ record OutgoingMessage(SqsMessage message, int delaySeconds) {
                         request.messageAttributes(),
                         groupId,
                         deduplicationId(request, body, queue),
-                        traceHeader(request.messageSystemAttributes()),
+                        traceHeader(request.messageSystemAttributes(), traceId),
                         sender,
                         delaySeconds == 0 ? null : nowMillis),
                 delaySeconds);
@@ -145,18 +146,19 @@ record OutgoingMessage(SqsMessage message, int delaySeconds) {
         return value;
     }
 
-    private static @Nullable String traceHeader(Map<String, MessageAttribute> systemAttributes) {
+    /** A proxy may have added the trace header of the call, so an invalid one is ignored. */
+    private static @Nullable String traceHeader(Map<String, MessageAttribute> systemAttributes, String ofCall) {
         if (systemAttributes.isEmpty()) {
-            return null;
+            return MessageText.isTraceHeader(ofCall) ? ofCall : null;
         }
         MessageAttribute trace = systemAttributes.get(TRACE_HEADER);
         if (trace == null
                 || systemAttributes.size() > 1
                 || !trace.type().equals(MessageAttribute.STRING)
                 || trace.problem().isPresent()
-                || trace.bytes().length > TRACE_HEADER_LENGTH_MAX) {
+                || !MessageText.isTraceHeader(Objects.requireNonNull(trace.stringValue()))) {
             throw invalid("The only message system attribute is " + TRACE_HEADER + ", a String of 1 to "
-                    + TRACE_HEADER_LENGTH_MAX + " bytes.");
+                    + MessageText.TRACE_HEADER_BYTES_MAX + " bytes.");
         }
         return trace.stringValue();
     }

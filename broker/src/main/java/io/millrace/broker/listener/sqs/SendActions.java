@@ -37,9 +37,11 @@ final class SendActions {
             String messageId,
             @JsonProperty("MD5OfMessageBody") String bodyMd5,
 
-            @JsonProperty("MD5OfMessageAttributes") @Nullable String attributesMd5,
+            @JsonProperty("MD5OfMessageAttributes") @Nullable
+            String attributesMd5,
 
-            @JsonProperty("MD5OfMessageSystemAttributes") @Nullable String systemAttributesMd5,
+            @JsonProperty("MD5OfMessageSystemAttributes") @Nullable
+            String systemAttributesMd5,
 
             @Nullable String sequenceNumber) {}
 
@@ -103,7 +105,8 @@ final class SendActions {
         CompletionStage<Sent> add(OutgoingMessage.Request request) {
             String sender =
                     apis.authenticator().isEnabled() ? call.caller().principal().name() : null;
-            OutgoingMessage outgoing = OutgoingMessage.of(request, queue, sender, System.currentTimeMillis());
+            OutgoingMessage outgoing =
+                    OutgoingMessage.of(request, queue, sender, call.traceId(), System.currentTimeMillis());
             SqsMessage message = outgoing.message();
             PendingRecord pending = new PendingRecord(
                     MessageCodec.encode(message, queue.topicId()), outgoing.delaySeconds(), new CompletableFuture<>());

@@ -11,9 +11,14 @@ import java.util.function.BooleanSupplier;
  * @param isDisconnected whether the client's connection has closed, so that no response can reach it
  * @param memory the account for reservations of the request layer. The endpoint closes it when it has encoded the
  *     response, and the HTTP listener then charges the encoded bytes.
+ * @param traceId the request's header {@code X-Amzn-Trace-Id}, or empty
  */
 record SqsCall(
-        RequestContext caller, String baseUrl, BooleanSupplier isDisconnected, ResponseMemoryPool.Account memory) {
+        RequestContext caller,
+        String baseUrl,
+        BooleanSupplier isDisconnected,
+        ResponseMemoryPool.Account memory,
+        String traceId) {
 
     String queueUrl(String queueName) {
         return baseUrl + "/" + SqsQueue.ACCOUNT + "/" + queueName;

@@ -110,7 +110,8 @@ public final class SqsEndpoint {
                 http.caller(),
                 baseUrl(http),
                 () -> !connection.isOpen(),
-                apis.responseMemory().open(http.caller()));
+                apis.responseMemory().open(http.caller()),
+                http.request().header("X-Amzn-Trace-Id").orElse(""));
         String target = targetOf(http.request());
         long startNanos = System.nanoTime();
         return CompletableFuture.completedFuture(target)

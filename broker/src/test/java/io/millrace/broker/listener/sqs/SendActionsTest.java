@@ -115,6 +115,33 @@ class SendActionsTest extends SqsTestBase {
     }
 
     @Test
+    void traceHeaderOfTheCallAppliesToTheMessagesWithoutTheirOwn() {
+        String queue = newTopic(1);
+        var own = MessageSystemAttributeValue.builder()
+                .dataType("String")
+                .stringValue("Root=own")
+                .build();
+        var traced = entry("b", "b").messageSystemAttributesWithStrings(Map.of("AWSTraceHeader", own));
+
+        var response = sqs.sendMessageBatch(request -> request.queueUrl(urlOf(queue))
+                .entries(entry("a", "a").build(), traced.build())
+                .overrideConfiguration(call -> call.putHeader("X-Amzn-Trace-Id", "Root=call")));
+        send(
+                queue,
+                "c",
+                request -> request.overrideConfiguration(call -> call.putHeader("X-Amzn-Trace-Id", "x".repeat(1_025))));
+
+        assertThat(response.successful().getFirst().md5OfMessageSystemAttributes())
+                .isNull();
+        assertThat(sqs.receiveMessage(request -> request.queueUrl(urlOf(queue))
+                                .maxNumberOfMessages(10)
+                                .messageSystemAttributeNamesWithStrings("AWSTraceHeader"))
+                        .messages())
+                .map(message -> message.attributesAsStrings().get("AWSTraceHeader"))
+                .containsExactly("Root=call", "Root=own", null);
+    }
+
+    @Test
     void invalidMessageIsRefused() {
         String queue = newTopic(1);
 

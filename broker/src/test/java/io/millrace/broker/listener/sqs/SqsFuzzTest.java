@@ -25,7 +25,7 @@ class SqsFuzzTest {
                 SqsBatch.check(batch.entries());
                 batch.entries()
                         .forEach(entry -> assertSurvives(
-                                OutgoingMessage.of(entry, queue, null, 0).message()));
+                                OutgoingMessage.of(entry, queue, null, "", 0).message()));
             } catch (SqsException e) {
                 assertThat(e.error().isSenderFault()).isTrue();
             }
