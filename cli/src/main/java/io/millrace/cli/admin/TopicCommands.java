@@ -121,6 +121,14 @@ public final class TopicCommands implements Runnable {
             sqs.tags                                   SQS: the tags, as KEY=VALUE,...
             sqs.created.seconds                        SQS: the time of creation
             sqs.modified.seconds                       SQS: the time of the last change
+            sqs.deduplication.scope                    SQS: queue or messageGroup
+            sqs.fifo.throughput.limit                  SQS: the reported FIFO limit
+            sqs.dead.letter.arn                        SQS: the ARN in the RedrivePolicy
+            sqs.redrive.permission                     SQS: allowAll, denyAll or byQueue
+            sqs.redrive.sources                        SQS: the ARNs that byQueue allows
+            sqs.managed.encryption                     SQS: report managed encryption
+            sqs.kms.key                                SQS: the reported KMS key
+            sqs.kms.reuse.seconds                      SQS: the reported key reuse period
             * The broker configuration can change this default for new topics.
             'total' means the value of retention.ms or retention.bytes.
             Kafka's other settings are accepted only if they are harmless to ignore.""";

@@ -237,7 +237,7 @@ public final class TopicSetting {
             "false",
             "Whether this topic accepts dead letters as a dead.letter.topic, or from a source with another owner.");
 
-    // The attributes of an SQS queue that have no other setting. Only the SQS listener reads them.
+    // The attributes of an SQS queue that have no other setting.
 
     public static final Setting<Integer> SQS_DELAY_SECONDS = defineSince(
             FeatureRange.QUEUE_OPERATIONS_LEVEL,
@@ -274,6 +274,46 @@ public final class TopicSetting {
             "sqs.modified.seconds",
             longs(0, Long.MAX_VALUE),
             "When SQS's SetQueueAttributes last changed the queue, in seconds since 1970.");
+    public static final Setting<String> SQS_DEDUPLICATION_SCOPE = defineSince(
+            FeatureRange.RELEASE_5_LEVEL,
+            "sqs.deduplication.scope",
+            oneOf("queue", "messageGroup"),
+            "Whether the id of a FIFO message that is sent with SQS is compared only within its message group.");
+    public static final Setting<String> SQS_THROUGHPUT_LIMIT = defineSince(
+            FeatureRange.RELEASE_5_LEVEL,
+            "sqs.fifo.throughput.limit",
+            oneOf("perQueue", "perMessageGroupId"),
+            "The FifoThroughputLimit that the SQS queue reports. Neither limit applies.");
+    public static final Setting<String> SQS_DEAD_LETTER_ARN = defineSince(
+            FeatureRange.RELEASE_5_LEVEL,
+            "sqs.dead.letter.arn",
+            TEXT,
+            "The ARN that the SQS queue's RedrivePolicy reports for the dead.letter.topic of its group.");
+    public static final Setting<String> SQS_REDRIVE_PERMISSION = defineSince(
+            FeatureRange.RELEASE_5_LEVEL,
+            "sqs.redrive.permission",
+            oneOf("allowAll", "denyAll", "byQueue"),
+            "Which share groups may choose this topic as their dead.letter.topic. See sqs.redrive.sources.");
+    public static final Setting<List<String>> SQS_REDRIVE_SOURCES = defineSince(
+            FeatureRange.RELEASE_5_LEVEL,
+            "sqs.redrive.sources",
+            listOf("ARNs of SQS queues", "arn:\\p{Graph}{1,508}"),
+            "The queues that sqs.redrive.permission=byQueue allows. An ARN ends with the name of a share group.");
+    public static final Setting<Boolean> SQS_MANAGED_ENCRYPTION = defineSince(
+            FeatureRange.RELEASE_5_LEVEL,
+            "sqs.managed.encryption",
+            BOOLEAN,
+            "The SqsManagedSseEnabled that the SQS queue reports if the brokers have sqs.disks-encrypted.");
+    public static final Setting<String> SQS_KMS_KEY = defineSince(
+            FeatureRange.RELEASE_5_LEVEL,
+            "sqs.kms.key",
+            TEXT,
+            "The KmsMasterKeyId that the SQS queue reports if the brokers have sqs.disks-encrypted.");
+    public static final Setting<Integer> SQS_KMS_REUSE_SECONDS = defineSince(
+            FeatureRange.RELEASE_5_LEVEL,
+            "sqs.kms.reuse.seconds",
+            ints(60, 86_400),
+            "The KmsDataKeyReusePeriodSeconds that the SQS queue reports.");
 
     // Kafka's settings that are stored and described, but have no effect.
 

@@ -319,6 +319,19 @@ public final class TopicSettings {
         return values.get(TopicSetting.DEAD_LETTER_TARGET);
     }
 
+    /** Returns whether SQS's {@code RedriveAllowPolicy} lets a share group choose this topic for its dead letters. */
+    public boolean allowsDeadLetterSource(String group) {
+        Setting<String> permission = TopicSetting.SQS_REDRIVE_PERMISSION;
+        Setting<List<String>> sources = TopicSetting.SQS_REDRIVE_SOURCES;
+        if (!values.isSet(permission) || values.get(permission).equals("allowAll")) {
+            return true;
+        }
+        return values.get(permission).equals("byQueue")
+                && values.isSet(sources)
+                && values.get(sources).stream()
+                        .anyMatch(arn -> arn.substring(arn.lastIndexOf(':') + 1).equals(group));
+    }
+
     public boolean validatesSchemas() {
         return validatesSchemas;
     }

@@ -102,6 +102,7 @@ public final class BrokerCatalog {
             define("http.advertised-port", STATIC, PORT_OR_ZERO),
             define("http.allowed-hosts", STATIC, LIST),
             define("http.read-only", STATIC, FLAG),
+            define("sqs.disks-encrypted", STATIC, FLAG),
             define("security.enabled", STATIC, FLAG),
             define("security.allow-insecure", STATIC, FLAG),
             define("security.tls.certificate", STATIC, TEXT),

@@ -255,8 +255,14 @@ public record BrokerSettings(
      * @param allowsChanges whether the API accepts modifying requests
      * @param allowedHosts additional names that are accepted in the {@code Host} header, in lower case and without the
      *     brackets of an IPv6 address
+     * @param disksEncrypted whether SQS queues accept and report the attributes for encryption
      */
-    public record Http(HostPort address, HostPort advertised, boolean allowsChanges, List<String> allowedHosts) {
+    public record Http(
+            HostPort address,
+            HostPort advertised,
+            boolean allowsChanges,
+            List<String> allowedHosts,
+            boolean disksEncrypted) {
         public Http {
             allowedHosts = List.copyOf(allowedHosts);
         }

@@ -223,7 +223,12 @@ final class NetworkSettingsReader {
         HostPort address = hostPort("http");
         HostPort advertised = advertised("http", address);
         cluster.seedsDns().ifPresent(dns -> checkDiscoverable(dns, advertised.port()));
-        return new BrokerSettings.Http(address, advertised, !config.flag("http.read-only"), allowedHosts());
+        return new BrokerSettings.Http(
+                address,
+                advertised,
+                !config.flag("http.read-only"),
+                allowedHosts(),
+                config.flag("sqs.disks-encrypted"));
     }
 
     private List<String> allowedHosts() {

@@ -713,6 +713,11 @@ public final class AdminApi {
         return Duration.ofMillis(timeouts.timeoutMillis(context, TIMEOUT));
     }
 
+    /** Returns the cluster's feature level in this broker's metadata. */
+    public int featureLevel() {
+        return topics.metadata().featureLevel();
+    }
+
     /** Returns the highest {@code max.message.bytes} that a topic may have. */
     public int messageBytesMax() {
         return settings.get().topicMessageBytesMax();

@@ -5,6 +5,7 @@ import static io.millrace.requests.group.GroupRequestValidator.checkName;
 
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.coordinator.filter.RecordFilter;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
@@ -12,6 +13,7 @@ import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.coordinator.transfer.PartitionReader;
+import io.millrace.errors.RequestError;
 import io.millrace.errors.SecurityError;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
@@ -194,7 +196,9 @@ public final class ShareAdminApi {
         ShareCoordinatorClient.validate(changes, reset);
         ShareSettings.requireFeatureLevel(changes, backend.topics().metadata().featureLevel());
         boolean checksRights = !access.isSuperUser(caller) && !(changes.isEmpty() && reset.isEmpty());
-        if (!checksRights && Collections.disjoint(changes.keySet(), ShareSettings.EXPRESSIONS)) {
+        if (!checksRights
+                && !changes.containsKey(ShareSettings.NAMED_TOPIC)
+                && Collections.disjoint(changes.keySet(), ShareSettings.EXPRESSIONS)) {
             return CompletableFuture.completedFuture(null);
         }
         return backend.coordinators(caller)
@@ -205,6 +209,7 @@ public final class ShareAdminApi {
                             if (checksRights) {
                                 requireDeadLetterRights(current, changes, reset, caller);
                             }
+                            checkNewDeadLetterTopic(group, current, changes);
                         },
                         Tenant.current().on(backend.executor()));
     }
@@ -216,6 +221,21 @@ public final class ShareAdminApi {
                 RecordFilter.checkSetting(setting, value);
             }
         });
+    }
+
+    /** A group keeps the dead-letter topic that it has, even if that topic no longer allows the choice. */
+    private void checkNewDeadLetterTopic(String group, ShareReply.Described current, Map<String, String> changes) {
+        String target = changes.getOrDefault(ShareSettings.NAMED_TOPIC, "");
+        boolean isRefused = backend.topics()
+                .metadata()
+                .topic(target)
+                .filter(topic -> !TopicSettings.of(topic.effectiveSettings()).allowsDeadLetterSource(group))
+                .isPresent();
+        if (isRefused && !target.equals(current.getSettingsOrDefault(ShareSettings.NAMED_TOPIC, ""))) {
+            throw new RequestError.PolicyViolation("the RedriveAllowPolicy of " + target + " does not allow dead"
+                            + " letters from " + group + "; change that policy, or sqs.redrive.permission of the topic")
+                    .asException();
+        }
     }
 
     private void requireDeadLetterRights(

@@ -48,9 +48,7 @@ final class ErrorResponses {
 
     private static Http1Response of(@Nullable Http1Request request, int status, ErrorBody body, List<Header> headers) {
         if (request != null && SqsEndpoint.matches(request)) {
-            return SqsEndpoint.refusal(status, body.message());
-        } else if (request != null && SqsEndpoint.isQueryProtocol(request)) {
-            return SqsEndpoint.queryProtocolRefusal().withHeaders(ConsoleFiles.SECURITY_HEADERS);
+            return SqsEndpoint.refusal(request, status, body.message());
         }
         Http1Response response = request != null && RegistryResponses.matches(request)
                 ? RegistryResponses.error(request, status, body)

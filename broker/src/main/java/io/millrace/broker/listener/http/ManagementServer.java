@@ -27,6 +27,7 @@ import io.millrace.requests.health.Readiness;
 import io.millrace.requests.memory.RequestBudget;
 import io.millrace.requests.metrics.SqsMeters;
 import io.millrace.requests.request.RequestContext;
+import io.netty.handler.codec.http.HttpMethod;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.time.Instant;
@@ -101,7 +102,7 @@ public final class ManagementServer implements Http1Handler {
         boolean allowsChanges = settings.http().allowsChanges();
         var server = new ManagementServer(
                 new ManagementRoutes(system, apis, readiness, sessions, allowsChanges)::handle,
-                new SqsEndpoint(apis, allowsChanges, sqsMeters)::handle,
+                new SqsEndpoint(apis, allowsChanges, settings.http().disksEncrypted(), sqsMeters)::handle,
                 new HostFilter(settings),
                 apis.authenticator(),
                 sessions,
@@ -114,15 +115,17 @@ public final class ManagementServer implements Http1Handler {
     @Override
     public CompletionStage<Admission> admit(Http1Request request, ClientConnection connection) {
         boolean isSqs = SqsEndpoint.matches(request);
-        if (SqsEndpoint.isQueryProtocol(request)) {
-            throw HttpException.malformed("it uses the query protocol of SQS");
-        } else if (!isSqs && PROBES.contains(request.segments())) {
+        if (isSqs) {
+            SqsEndpoint.checkHead(request);
+        } else if (PROBES.contains(request.segments())) {
             return CompletableFuture.completedFuture(admitProbe(connection));
         } else if (ConsoleFiles.matches(request)) {
             return CompletableFuture.completedFuture(admitAs(Session.ANONYMOUS, false, connection));
         }
-        // A browser sends an Origin with every POST. SQS clients may use any name, such as that of a load balancer.
-        if (!isSqs || request.header("Origin").isPresent()) {
+        // A browser sends an Origin with every POST. SQS clients may post to any name, such as that of a load balancer.
+        boolean isPostWithoutOrigin = request.method().equals(HttpMethod.POST)
+                && request.header("Origin").isEmpty();
+        if (!isSqs || !isPostWithoutOrigin) {
             hosts.check(request);
         }
         Optional<Session> loggedIn = sessions.find(request);
@@ -204,8 +207,8 @@ public final class ManagementServer implements Http1Handler {
                     try {
                         session = challenge.verify(key -> SqsSignature.problemOf(request, body, key, Instant.now()));
                     } catch (ApiException e) {
-                        return CompletableFuture.completedFuture(
-                                SqsEndpoint.wrongSignature(e.error().describe().message()));
+                        return CompletableFuture.completedFuture(SqsEndpoint.wrongSignature(
+                                request, e.error().describe().message()));
                     }
                     connection.usedBy(session.principal());
                     return route(new Http1Call(request, body, connection.contextOf(session), connection));
@@ -221,7 +224,7 @@ public final class ManagementServer implements Http1Handler {
             Supplier<CompletionStage<Http1Response>> task) {
         long bytes = REQUEST_OVERHEAD_BYTES + request.heapBytes() + (long) HEAP_BYTES_PER_BODY_BYTE * body.length;
         boolean isSmall = SqsEndpoint.isSmall(request, body);
-        RequestBudget.Charge charge = charge(request, account, bytes);
+        RequestBudget.Charge charge = charge(SqsEndpoint.mayWait(request, body), account, bytes);
         return CompletableFuture.completedFuture(task)
                 .thenComposeAsync(Supplier::get, tenant.on(isSmall ? executor : leavingLoop(executor)))
                 .whenComplete((response, thrown) -> charge.close());
@@ -236,8 +239,8 @@ public final class ManagementServer implements Http1Handler {
     }
 
     /** Long polls count as waiting fetches, so that they cannot take the memory of the console and of metrics. */
-    private RequestBudget.Charge charge(Http1Request request, String account, long bytes) {
-        if (!SqsEndpoint.mayWait(request)) {
+    private RequestBudget.Charge charge(boolean mayWait, String account, long bytes) {
+        if (!mayWait) {
             return requests.acquire(account, bytes);
         }
         RequestBudget.Charge charge = requests.openWaiting(account);

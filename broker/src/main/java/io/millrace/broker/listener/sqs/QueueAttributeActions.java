@@ -56,11 +56,13 @@ final class QueueAttributeActions {
     private final Apis apis;
     private final QueueResolver queues;
     private final QueueGroups groups;
+    private final boolean disksEncrypted;
 
-    QueueAttributeActions(Apis apis, QueueResolver queues, QueueGroups groups) {
+    QueueAttributeActions(Apis apis, QueueResolver queues, QueueGroups groups, boolean disksEncrypted) {
         this.apis = apis;
         this.queues = queues;
         this.groups = groups;
+        this.disksEncrypted = disksEncrypted;
     }
 
     List<SqsAction<?>> actions() {
@@ -119,7 +121,7 @@ final class QueueAttributeActions {
                 (unstartedCount, heldCount) ->
                         Math.max(0, Math.max(0, backlog - notVisible) + unstartedCount - heldCount));
         return visible.thenCombine(scheduled.thenCombine(held, Long::sum), (visibleCount, delayedCount) -> {
-            Map<String, String> all = new TreeMap<>(QueueAttributes.of(queue, group.getSettingsMap()));
+            Map<String, String> all = new TreeMap<>(QueueDefinition.of(queue, group.getSettingsMap(), disksEncrypted));
             all.put(QueueAttributes.VISIBLE, String.valueOf(visibleCount));
             all.put(QueueAttributes.NOT_VISIBLE, String.valueOf(notVisible));
             all.put(QueueAttributes.DELAYED, String.valueOf(delayedCount));
@@ -177,17 +179,20 @@ final class QueueAttributeActions {
         if (request.attributes().isEmpty()) {
             throw SqsParameters.missing("Attributes");
         }
-        QueueAttributes attributes = new QueueAttributes(name, request.attributes());
+        QueueAttributes attributes = new QueueAttributes(
+                name, request.attributes(), disksEncrypted, apis.admin().featureLevel());
         apis.access().require(call.caller(), Operation.ALTER_CONFIGS, Resource.topic(name));
         var change = AlterTopicRequest.newBuilder()
                 .setName(name)
                 .setLeaderWaitMillis(0)
                 .putAllSettings(attributes.topicSettings())
+                .addAllResetSettings(attributes.topicResets())
                 .putSettings(SqsQueue.MODIFIED_SECONDS, String.valueOf(System.currentTimeMillis() / 1000));
         Executor executor = groups.executorOfCall();
-        return queues.byName(name, call)
+        return queues.current(name, call)
+                .thenAccept(attributes::checkChangeOf)
                 .thenComposeAsync(
-                        queue -> attributes.changesGroup()
+                        valid -> attributes.changesGroup()
                                 ? changeGroup(name, attributes, call)
                                 : CompletableFuture.completedFuture(null),
                         executor)

@@ -1,26 +1,23 @@
 package io.millrace.broker.listener.sqs;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import com.google.common.primitives.Ints;
-import com.google.common.primitives.Longs;
-import java.nio.charset.StandardCharsets;
+import io.millrace.controller.metadata.FeatureRange;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import org.jspecify.annotations.Nullable;
+import java.util.function.Predicate;
 
 /**
  * The attributes of a CreateQueue or SetQueueAttributes request, validated and translated to the settings of a topic
- * and a share group. {@link #of(SqsQueue, Map)} translates in the other direction.
+ * and a share group. {@link QueueDefinition} translates in the other direction.
  */
 final class QueueAttributes {
     static final String VISIBILITY_TIMEOUT = "VisibilityTimeout";
-    static final String REDRIVE_POLICY = "RedrivePolicy";
+    static final String REDRIVE_POLICY = RedrivePolicy.NAME;
     static final String FIFO_QUEUE = "FifoQueue";
     static final String VISIBLE = "ApproximateNumberOfMessages";
     static final String NOT_VISIBLE = "ApproximateNumberOfMessagesNotVisible";
@@ -29,21 +26,21 @@ final class QueueAttributes {
     static final String RETENTION_GROUPS = "retention.share.groups";
     static final String ACCEPTS_DEAD_LETTERS = "errors.deadletterqueue.group.enable";
 
-    private static final String DELAY = "DelaySeconds";
-    private static final String MESSAGE_SIZE = "MaximumMessageSize";
-    private static final String RETENTION = "MessageRetentionPeriod";
-    private static final String RECEIVE_WAIT = "ReceiveMessageWaitTimeSeconds";
-    private static final String CONTENT_DEDUPLICATION = "ContentBasedDeduplication";
-    private static final String DEDUPLICATION_SCOPE = "DeduplicationScope";
-    private static final String THROUGHPUT_LIMIT = "FifoThroughputLimit";
-    private static final String POLICY = "Policy";
-    private static final String ALLOW_POLICY = "RedriveAllowPolicy";
-    private static final String KMS_KEY = "KmsMasterKeyId";
-    private static final String KMS_REUSE = "KmsDataKeyReusePeriodSeconds";
-    private static final String MANAGED_ENCRYPTION = "SqsManagedSseEnabled";
-    private static final String ARN = "QueueArn";
-    private static final String CREATED = "CreatedTimestamp";
-    private static final String MODIFIED = "LastModifiedTimestamp";
+    static final String DELAY = "DelaySeconds";
+    static final String MESSAGE_SIZE = "MaximumMessageSize";
+    static final String RETENTION = "MessageRetentionPeriod";
+    static final String RECEIVE_WAIT = "ReceiveMessageWaitTimeSeconds";
+    static final String CONTENT_DEDUPLICATION = "ContentBasedDeduplication";
+    static final String DEDUPLICATION_SCOPE = "DeduplicationScope";
+    static final String THROUGHPUT_LIMIT = "FifoThroughputLimit";
+    static final String POLICY = "Policy";
+    static final String ALLOW_POLICY = RedriveAllowPolicy.NAME;
+    static final String KMS_KEY = "KmsMasterKeyId";
+    static final String KMS_REUSE = "KmsDataKeyReusePeriodSeconds";
+    static final String MANAGED_ENCRYPTION = "SqsManagedSseEnabled";
+    static final String ARN = "QueueArn";
+    static final String CREATED = "CreatedTimestamp";
+    static final String MODIFIED = "LastModifiedTimestamp";
 
     /** All attributes that SQS defines. */
     static final Set<String> NAMES = Set.of(
@@ -69,42 +66,54 @@ final class QueueAttributes {
             CREATED,
             MODIFIED);
 
-    private static final String RETENTION_MILLIS = "retention.ms";
-    private static final String LEASE_MILLIS = "lease.ms";
-    private static final String RETRIES = "max.retries";
-    private static final String DEAD_LETTER_TOPIC = "dead.letter.topic";
+    static final String RETENTION_MILLIS = "retention.ms";
+    static final String LEASE_MILLIS = "lease.ms";
+    static final String RETRIES = "max.retries";
+    static final String DEAD_LETTER_TOPIC = "dead.letter.topic";
     private static final String DEAD_LETTER_COPY = "dead.letter.copy";
     private static final String DEAD_LETTER_HEADERS = "dead.letter.headers";
 
-    private static final int RETENTION_SECONDS_MAX = 14 * 24 * 60 * 60;
-    private static final int RECEIVE_COUNT_MAX = 1_000;
-    private static final int DEFAULT_RECEIVE_COUNT = 10;
-    private static final String NO_ENCRYPTION = "Millrace does not encrypt stored messages; encrypt the brokers' disks";
+    static final int RETENTION_SECONDS_MAX = 14 * 24 * 60 * 60;
 
-    /** Clients send the count as a number or as a string. */
-    private record RedrivePolicy(
-            @JsonProperty("deadLetterTargetArn") @Nullable String target,
-            @JsonProperty("maxReceiveCount") @Nullable Object count) {}
+    /** The attributes that change no behavior, and their settings. A queue that has not set one matches any value. */
+    private static final Map<String, String> WITHOUT_EFFECT = Map.of(
+            THROUGHPUT_LIMIT, SqsQueue.THROUGHPUT_LIMIT,
+            KMS_REUSE, SqsQueue.KMS_REUSE_SECONDS,
+            MANAGED_ENCRYPTION, SqsQueue.MANAGED_ENCRYPTION);
 
-    private record AllowPolicy(
-            @JsonProperty("redrivePermission") @Nullable String permission) {}
+    private static final String PER_GROUP = "perMessageGroupId";
+    private static final String NO_ENCRYPTION = "Millrace does not encrypt stored messages. If the disks of all brokers"
+            + " are encrypted, set millrace.sqs.disks-encrypted=on";
 
     private final String queue;
+    private final boolean disksEncrypted;
+    private final boolean hasLevel7;
     private final Map<String, String> topicSettings = new TreeMap<>();
+    private final List<String> topicResets = new ArrayList<>();
     private final Map<String, String> groupSettings = new TreeMap<>();
     private final List<String> groupResets = new ArrayList<>();
 
-    /** The requested values that are stored, as GetQueueAttributes returns them. An absent attribute is empty. */
+    /** The requested values, as GetQueueAttributes returns them. An absent attribute is empty. */
     private final Map<String, String> values = new TreeMap<>();
 
-    /** @throws SqsException if a name or a value is invalid, or asks for a feature that Millrace lacks */
-    QueueAttributes(String queue, Map<String, String> requested) {
+    /**
+     * @param disksEncrypted the broker's {@code sqs.disks-encrypted}
+     * @throws SqsException if a name or a value is invalid, or asks for a feature that Millrace lacks
+     */
+    QueueAttributes(String queue, Map<String, String> requested, boolean disksEncrypted, int featureLevel) {
         this.queue = queue;
+        this.disksEncrypted = disksEncrypted;
+        this.hasLevel7 = featureLevel >= FeatureRange.RELEASE_5_LEVEL;
         requested.forEach(this::add);
+        addEncryptionChoice();
     }
 
     Map<String, String> topicSettings() {
         return topicSettings;
+    }
+
+    List<String> topicResets() {
+        return topicResets;
     }
 
     Map<String, String> groupSettings() {
@@ -123,57 +132,58 @@ final class QueueAttributes {
         return Optional.ofNullable(groupSettings.get(DEAD_LETTER_TOPIC));
     }
 
-    /** Throws {@code QueueNameExists} unless each requested attribute has the value that the queue has. */
-    void requireSameAs(Map<String, String> existing) {
+    /** Throws unless the requested attributes fit each other, and the defaults of a new queue. */
+    void checkNewQueue() {
+        checkThroughputLimit(Map.of());
+    }
+
+    /** Throws unless the requested attributes fit each other, and those that the queue keeps. */
+    void checkChangeOf(SqsQueue existing) {
+        require(
+                existing.partitions() == 1 || !SqsQueue.QUEUE_SCOPE.equals(values.get(DEDUPLICATION_SCOPE)),
+                DEDUPLICATION_SCOPE,
+                SqsQueue.QUEUE_SCOPE,
+                "the queue has several partitions, and each of them compares only its own ids");
+        checkThroughputLimit(QueueDefinition.of(existing, Map.of(), disksEncrypted));
+    }
+
+    private void checkThroughputLimit(Map<String, String> before) {
+        Map<String, String> after = new TreeMap<>(before);
+        after.putAll(values);
+        require(
+                !PER_GROUP.equals(after.get(THROUGHPUT_LIMIT))
+                        || SqsQueue.GROUP_SCOPE.equals(after.get(DEDUPLICATION_SCOPE)),
+                THROUGHPUT_LIMIT,
+                PER_GROUP,
+                "that needs the " + DEDUPLICATION_SCOPE + " " + SqsQueue.GROUP_SCOPE);
+    }
+
+    /** Throws {@code QueueNameExists} unless each requested attribute means the same as that of the queue. */
+    void requireSameAs(SqsQueue existing, Map<String, String> group) {
+        requireSame(_ -> true, existing, group);
+    }
+
+    /** Like {@link #requireSameAs}, for the attributes that the topic stores. */
+    void requireSameTopic(SqsQueue existing) {
+        requireSame(name -> !name.equals(VISIBILITY_TIMEOUT) && !name.equals(REDRIVE_POLICY), existing, Map.of());
+    }
+
+    private void requireSame(Predicate<String> isCompared, SqsQueue existing, Map<String, String> group) {
+        Map<String, String> definition = QueueDefinition.of(existing, group, disksEncrypted);
         values.forEach((name, value) -> {
-            String actual = existing.getOrDefault(name, "");
-            if (!actual.equals(value)) {
+            String actual = definition.getOrDefault(name, "");
+            boolean matchesAny =
+                    WITHOUT_EFFECT.containsKey(name) && !existing.settings().containsKey(WITHOUT_EFFECT.get(name));
+            if (isCompared.test(name) && !matchesAny && !meaningOf(actual).equals(meaningOf(value))) {
                 throw SqsError.QUEUE_NAME_EXISTS.exception("The queue '" + queue + "' already exists, and its " + name
                         + " is '" + actual + "' instead of '" + value + "'. Change it with SetQueueAttributes.");
             }
         });
     }
 
-    /** Like {@link #requireSameAs}, for the attributes that the topic stores. */
-    void requireSameTopic(SqsQueue existing) {
-        Map<String, String> actual = of(existing, Map.of());
-        List.of(VISIBILITY_TIMEOUT, REDRIVE_POLICY).forEach(name -> actual.put(name, values.getOrDefault(name, "")));
-        requireSameAs(actual);
-    }
-
-    /**
-     * Returns the attributes of a queue in a new map, without the counts of messages.
-     *
-     * @param group the settings of the queue's share group, or empty if it has none yet
-     */
-    static Map<String, String> of(SqsQueue queue, Map<String, String> group) {
-        Map<String, String> topic = queue.settings();
-        Map<String, String> all = new HashMap<>();
-        all.put(ARN, SqsQueue.arn(queue.name()));
-        all.put(CREATED, topic.getOrDefault(SqsQueue.CREATED_SECONDS, "0"));
-        all.put(MODIFIED, topic.getOrDefault(SqsQueue.MODIFIED_SECONDS, all.get(CREATED)));
-        all.put(DELAY, String.valueOf(queue.delaySeconds()));
-        all.put(MESSAGE_SIZE, String.valueOf(queue.messageBytesMax()));
-        all.put(RECEIVE_WAIT, String.valueOf(queue.receiveWaitSeconds()));
-        all.put(MANAGED_ENCRYPTION, "false");
-        // Otherwise the broker's default applies, which only DESCRIBE_CONFIGS may see.
-        if (topic.containsKey(RETENTION_MILLIS) || topic.containsKey(RETENTION_GROUPS)) {
-            Long millis = Longs.tryParse(topic.getOrDefault(RETENTION_MILLIS, ""));
-            all.put(RETENTION, String.valueOf(millis == null || millis < 0 ? RETENTION_SECONDS_MAX : millis / 1000));
-        }
-        if (queue.isFifo()) {
-            all.put(FIFO_QUEUE, "true");
-            all.put(CONTENT_DEDUPLICATION, String.valueOf(queue.hasContentDeduplication()));
-            all.put(DEDUPLICATION_SCOPE, queue.deduplicatesByGroup() ? "messageGroup" : "queue");
-            all.put(THROUGHPUT_LIMIT, "perQueue");
-        }
-        all.put(VISIBILITY_TIMEOUT, String.valueOf(Long.parseLong(group.getOrDefault(LEASE_MILLIS, "30000")) / 1000));
-        String target = group.getOrDefault(DEAD_LETTER_TOPIC, "");
-        Integer retries = Ints.tryParse(group.getOrDefault(RETRIES, ""));
-        if (!target.isEmpty() && retries != null) {
-            all.put(REDRIVE_POLICY, redrivePolicy(target, retries + 1));
-        }
-        return all;
+    /** Only the name in an ARN selects a queue, and {@code allowAll} is the default. */
+    private static String meaningOf(String value) {
+        return value.equals(RedriveAllowPolicy.ALLOW_ALL.toJson()) ? "" : value.replaceAll(SqsQueue.ARN_PREFIX, "");
     }
 
     private void add(String name, String value) {
@@ -205,26 +215,24 @@ final class QueueAttributes {
                         "a queue is a FIFO queue exactly if its name ends in .fifo");
             case CONTENT_DEDUPLICATION -> addContentDeduplication(flag(name, value));
             case DEDUPLICATION_SCOPE -> {
-                requireFifo(name);
-                require(value.equals("queue"), name, value, "Millrace supports only the scope 'queue'");
+                addFifoChoice(name, SqsQueue.DEDUPLICATION_SCOPE, value, SqsQueue.QUEUE_SCOPE, SqsQueue.GROUP_SCOPE);
+                requireLevel7If(value.equals(SqsQueue.GROUP_SCOPE), name, value);
             }
-            case THROUGHPUT_LIMIT -> { // Millrace has neither limit.
-                requireFifo(name);
-                require(value.matches("perQueue|perMessageGroupId"), name, value, "use perQueue or perMessageGroupId");
-            }
+            case THROUGHPUT_LIMIT -> addFifoChoice(name, SqsQueue.THROUGHPUT_LIMIT, value, "perQueue", PER_GROUP);
             case POLICY -> require(value.isEmpty(), name, value, "Millrace has no IAM policies; use its ACLs");
-            case ALLOW_POLICY ->
-                require(
-                        value.isEmpty()
-                                || "allowAll"
-                                        .equals(json(name, value, AllowPolicy.class)
-                                                .permission()),
-                        name,
-                        value,
-                        "Millrace supports only allowAll; a source queue needs the ACL WRITE on its dead-letter queue");
-            case KMS_KEY -> require(value.isEmpty(), name, value, NO_ENCRYPTION);
-            case KMS_REUSE -> number(name, value, 60, 86_400); // It has no effect without a key.
-            case MANAGED_ENCRYPTION -> require(!flag(name, value), name, value, NO_ENCRYPTION);
+            case ALLOW_POLICY -> addAllowPolicy(value);
+            case KMS_KEY -> {
+                require(value.isEmpty() || disksEncrypted, name, value, NO_ENCRYPTION);
+                require(value.matches("\\p{Graph}{0,512}"), name, value, "it must be the id, alias or ARN of a key");
+                requireLevel7If(!value.isEmpty(), name, value);
+                values.put(name, value);
+            }
+            case KMS_REUSE -> store(SqsQueue.KMS_REUSE_SECONDS, String.valueOf(addNumber(name, value, 60, 86_400)));
+            case MANAGED_ENCRYPTION -> {
+                boolean isOn = flag(name, value);
+                require(!isOn || disksEncrypted, name, value, NO_ENCRYPTION);
+                values.put(name, String.valueOf(isOn));
+            }
             default ->
                 throw SqsError.INVALID_ATTRIBUTE_NAME.exception(
                         "The attribute '" + name + "' " + (NAMES.contains(name) ? "cannot be set." : "is unknown."));
@@ -245,33 +253,72 @@ final class QueueAttributes {
         }
     }
 
+    private void addFifoChoice(String name, String setting, String value, String first, String second) {
+        requireFifo(name);
+        require(value.equals(first) || value.equals(second), name, value, "use " + first + " or " + second);
+        values.put(name, value);
+        store(setting, value);
+    }
+
     private void addRedrivePolicy(String value) {
         if (value.isEmpty()) {
             values.put(REDRIVE_POLICY, "");
+            store(SqsQueue.DEAD_LETTER_ARN, "");
             groupResets.addAll(List.of(RETRIES, DEAD_LETTER_TOPIC, DEAD_LETTER_COPY, DEAD_LETTER_HEADERS));
             return;
         }
-        RedrivePolicy policy = json(REDRIVE_POLICY, value, RedrivePolicy.class);
-        String arn = Objects.requireNonNullElse(policy.target(), "");
-        if (!arn.matches("arn:[^:]+:sqs:[^:]*:[^:]*:[^:]+")) {
-            throw invalidPolicy("deadLetterTargetArn is '" + arn + "', but must be the QueueArn of a queue");
-        }
-        String target = arn.substring(arn.lastIndexOf(':') + 1);
-        Integer count = Ints.tryParse(Objects.requireNonNullElse(policy.count(), DEFAULT_RECEIVE_COUNT)
-                .toString());
-        if (count == null || count < 1 || count > RECEIVE_COUNT_MAX) {
-            throw invalidPolicy(
-                    "maxReceiveCount is " + policy.count() + ", but must be from 1 to " + RECEIVE_COUNT_MAX);
-        } else if (target.equals(queue)) {
-            throw invalidPolicy("a queue cannot be its own dead-letter queue");
-        } else if (SqsQueue.isFifo(target) != SqsQueue.isFifo(queue)) {
-            throw invalidPolicy("both queues must be FIFO queues, or both must be standard queues");
-        }
-        values.put(REDRIVE_POLICY, redrivePolicy(target, count));
-        groupSettings.put(RETRIES, String.valueOf(count - 1));
-        groupSettings.put(DEAD_LETTER_TOPIC, target);
+        RedrivePolicy policy = RedrivePolicy.parse(value, queue);
+        values.put(REDRIVE_POLICY, policy.toJson());
+        boolean isOwnArn = policy.targetArn().equals(SqsQueue.arn(policy.target()));
+        store(SqsQueue.DEAD_LETTER_ARN, isOwnArn ? "" : policy.targetArn());
+        groupSettings.put(RETRIES, String.valueOf(policy.receiveCount() - 1));
+        groupSettings.put(DEAD_LETTER_TOPIC, policy.target());
         groupSettings.put(DEAD_LETTER_COPY, "true");
         groupSettings.put(DEAD_LETTER_HEADERS, "true");
+    }
+
+    private void addAllowPolicy(String value) {
+        RedriveAllowPolicy policy = value.isEmpty() ? RedriveAllowPolicy.ALLOW_ALL : RedriveAllowPolicy.parse(value);
+        requireLevel7If(!policy.equals(RedriveAllowPolicy.ALLOW_ALL), ALLOW_POLICY, value);
+        values.put(ALLOW_POLICY, value.isEmpty() ? "" : policy.toJson());
+        store(SqsQueue.REDRIVE_PERMISSION, value.isEmpty() ? "" : policy.permission());
+        store(SqsQueue.REDRIVE_SOURCES, String.join(",", policy.sourceArns()));
+    }
+
+    /** As in SQS, each of the two kinds of encryption replaces the other. */
+    private void addEncryptionChoice() {
+        String key = values.getOrDefault(KMS_KEY, "");
+        boolean isManaged = Boolean.parseBoolean(values.get(MANAGED_ENCRYPTION));
+        if (isManaged && !key.isEmpty()) {
+            throw SqsError.INVALID_ATTRIBUTE_NAME.exception(
+                    "A queue cannot have both " + KMS_KEY + " and " + MANAGED_ENCRYPTION + ". Remove one of them.");
+        }
+        if (isManaged || values.containsKey(KMS_KEY)) {
+            store(SqsQueue.KMS_KEY, key);
+        }
+        if (!key.isEmpty() || values.containsKey(MANAGED_ENCRYPTION)) {
+            store(SqsQueue.MANAGED_ENCRYPTION, String.valueOf(isManaged));
+        }
+    }
+
+    /**
+     * Sets a topic setting of feature level 7, or resets it if the value is empty. Below that level, only values without
+     * an effect pass {@link #requireLevel7If}, and they are not stored.
+     */
+    private void store(String setting, String value) {
+        if (hasLevel7 && value.isEmpty()) {
+            topicResets.add(setting);
+        } else if (hasLevel7) {
+            topicSettings.put(setting, value);
+        }
+    }
+
+    private void requireLevel7If(boolean hasEffect, String name, String value) {
+        require(
+                hasLevel7 || !hasEffect,
+                name,
+                value,
+                "that needs feature level 7; upgrade all brokers, and run 'millrace cluster features upgrade'");
     }
 
     /** SQS reports a fault in this policy as one of a parameter, not of an attribute. */
@@ -279,21 +326,9 @@ final class QueueAttributes {
         return SqsParameters.invalid("The RedrivePolicy is invalid: " + reason + ".");
     }
 
-    private static String redrivePolicy(String target, int count) {
-        return new String(SqsJson.write(new RedrivePolicy(SqsQueue.arn(target), count)), StandardCharsets.UTF_8);
-    }
-
     private void requireFifo(String name) {
         if (!SqsQueue.isFifo(queue)) {
             throw SqsError.INVALID_ATTRIBUTE_NAME.exception("Only a FIFO queue has the attribute " + name + ".");
-        }
-    }
-
-    private static <T> T json(String name, String value, Class<T> type) {
-        try {
-            return SqsJson.read(value.getBytes(StandardCharsets.UTF_8), type);
-        } catch (SqsException malformed) {
-            throw SqsParameters.invalid("The " + name + " is invalid: it is not a JSON object with SQS's members.");
         }
     }
 

@@ -35,11 +35,13 @@ final class QueueLifecycleActions {
     private final Apis apis;
     private final QueueResolver queues;
     private final QueueGroups groups;
+    private final boolean disksEncrypted;
 
-    QueueLifecycleActions(Apis apis, QueueResolver queues, QueueGroups groups) {
+    QueueLifecycleActions(Apis apis, QueueResolver queues, QueueGroups groups, boolean disksEncrypted) {
         this.apis = apis;
         this.queues = queues;
         this.groups = groups;
+        this.disksEncrypted = disksEncrypted;
     }
 
     List<SqsAction<?>> actions() {
@@ -59,7 +61,8 @@ final class QueueLifecycleActions {
                 && "true".equalsIgnoreCase(request.attributes().get(QueueAttributes.FIFO_QUEUE))) {
             throw SqsParameters.invalid("QueueName is '" + name + "', but the name of a FIFO queue must end in .fifo.");
         }
-        QueueAttributes attributes = new QueueAttributes(name, request.attributes());
+        QueueAttributes attributes = new QueueAttributes(
+                name, request.attributes(), disksEncrypted, apis.admin().featureLevel());
         Executor executor = groups.executorOfCall();
         return groups.describe(name, call)
                 .thenComposeAsync(
@@ -82,6 +85,7 @@ final class QueueLifecycleActions {
             ShareGroupDescription group,
             SqsCall call) {
         checkNewQueue(name, request, group);
+        attributes.checkNewQueue();
         String stamp = QueueGroups.newStamp(group);
         int recordBytesMax = Math.min(SqsQueue.RECORD_BYTES_MAX, apis.admin().messageBytesMax());
         var topic = CreateTopicRequest.newBuilder()
@@ -100,10 +104,9 @@ final class QueueLifecycleActions {
             topic.putSettings(SqsQueue.TAGS, QueueTagActions.encode(request.tags()));
         }
         Executor executor = groups.executorOfCall();
-        return apis.queues()
-                .admin()
-                .checkAlter(QueueGroups.initialization(name, stamp, group, attributes), call.caller())
-                .thenComposeAsync(allowed -> groups.checkDeadLetterQueue(attributes, call), executor)
+        var initialization = QueueGroups.initialization(name, stamp, group, attributes);
+        return groups.checkDeadLetterQueue(attributes, call)
+                .thenComposeAsync(exists -> apis.queues().admin().checkAlter(initialization, call.caller()), executor)
                 .thenComposeAsync(valid -> apis.admin().createTopic(topic.build(), call.caller()), executor)
                 .handleAsync(
                         (created, thrown) ->
@@ -133,7 +136,7 @@ final class QueueLifecycleActions {
         attributes.requireSameTopic(queue);
         if (!QueueGroups.isIncomplete(queue, group.getSettingsMap())
                 && (QueueGroups.exists(group) || !attributes.changesGroup())) {
-            attributes.requireSameAs(QueueAttributes.of(queue, group.getSettingsMap()));
+            attributes.requireSameAs(queue, group.getSettingsMap());
             return CompletableFuture.completedFuture(queue);
         }
         var unchanged = Map.of(QueueGroups.STAMP, QueueGroups.stampOf(group.getSettingsMap()));
@@ -147,7 +150,7 @@ final class QueueLifecycleActions {
                         throw SqsError.SERVICE_UNAVAILABLE.exception(
                                 "The queue '" + queue.name() + "' was deleted during its creation. Try again.");
                     }
-                    attributes.requireSameAs(QueueAttributes.of(queue, altered.getSettingsMap()));
+                    attributes.requireSameAs(queue, altered.getSettingsMap());
                 });
     }
 

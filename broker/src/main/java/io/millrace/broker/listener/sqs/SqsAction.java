@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.sqs;
 
+import io.millrace.broker.listener.net.http1.Http1Call;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
@@ -28,7 +29,7 @@ record SqsAction<Q>(
         return new SqsAction<>(name, true, type, handler);
     }
 
-    CompletionStage<?> run(byte[] body, SqsCall call) {
-        return handler.apply(SqsJson.read(body, requestType), call);
+    CompletionStage<?> run(SqsProtocol protocol, Http1Call http, SqsCall call) {
+        return handler.apply(protocol.read(name, http.request(), http.body(), requestType), call);
     }
 }

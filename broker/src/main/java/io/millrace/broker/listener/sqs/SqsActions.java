@@ -11,15 +11,15 @@ final class SqsActions {
     private SqsActions() {}
 
     /** Returns the actions by name, in alphabetical order. */
-    static SortedMap<String, SqsAction<?>> byName(Apis apis) {
+    static SortedMap<String, SqsAction<?>> byName(Apis apis, boolean disksEncrypted) {
         QueueResolver queues = new QueueResolver(apis.admin());
         List<SqsAction<?>> all = new ArrayList<>();
 
         // Queues
         all.addAll(new QueueLookupActions(queues).actions());
         QueueGroups groups = new QueueGroups(apis.queues(), queues);
-        all.addAll(new QueueLifecycleActions(apis, queues, groups).actions());
-        all.addAll(new QueueAttributeActions(apis, queues, groups).actions());
+        all.addAll(new QueueLifecycleActions(apis, queues, groups, disksEncrypted).actions());
+        all.addAll(new QueueAttributeActions(apis, queues, groups, disksEncrypted).actions());
         all.addAll(new QueueTagActions(apis.admin(), queues, groups).actions());
 
         // Messages

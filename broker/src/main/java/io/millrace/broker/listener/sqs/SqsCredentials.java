@@ -34,7 +34,7 @@ public sealed interface SqsCredentials {
 
     static SqsCredentials of(Http1Request request) {
         String authorization = header(request, "Authorization");
-        if (!SqsSignature.isSignature(authorization)) {
+        if (!SqsSignature.isPresent(request)) {
             return new Http(authorization);
         }
         Matcher named = ACCESS_KEY_ID.matcher(authorization);

@@ -17,6 +17,7 @@ enum SqsError {
     INVALID_MESSAGE_CONTENTS(400, "InvalidMessageContents", "InvalidMessageContents"),
     INVALID_PARAMETER_VALUE(400, "InvalidParameterValueException", "InvalidParameterValue"),
     MESSAGE_NOT_INFLIGHT(400, "MessageNotInflight", "AWS.SimpleQueueService.MessageNotInflight"),
+    MISSING_ACTION(400, "MissingAction", "MissingAction"),
     MISSING_PARAMETER(400, "MissingRequiredParameterException", "MissingParameter"),
     OVER_LIMIT(403, "OverLimit", "OverLimit"),
     QUEUE_DOES_NOT_EXIST(400, "QueueDoesNotExist", "AWS.SimpleQueueService.NonExistentQueue"),
@@ -66,7 +67,7 @@ enum SqsError {
         return type;
     }
 
-    /** Returns the code of the older XML protocol, which SDKs still report and batch results use. */
+    /** Returns the code of the query protocol, which all SDKs report and batch results use. */
     String code() {
         return code;
     }

@@ -30,6 +30,11 @@ final class SqsException extends RuntimeException {
         return error;
     }
 
+    /** Returns the side that has caused the error, as both protocols name it. */
+    String fault() {
+        return error.isSenderFault() ? "Sender" : "Receiver";
+    }
+
     @Override
     public String getMessage() {
         return Objects.requireNonNull(super.getMessage());

@@ -3,6 +3,9 @@ package io.millrace.broker.listener.sqs;
 import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.protocol.FifoTopics;
 import java.util.Map;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * A topic as a queue. Its share group has the same name. {@code TopicSetting} defines and validates the settings.
@@ -20,6 +23,22 @@ record SqsQueue(String name, long topicId, int partitions, Map<String, String> s
     static final String TAGS = "sqs.tags";
     static final String CREATED_SECONDS = "sqs.created.seconds";
     static final String MODIFIED_SECONDS = "sqs.modified.seconds";
+    static final String DEDUPLICATION_SCOPE = "sqs.deduplication.scope";
+    static final String THROUGHPUT_LIMIT = "sqs.fifo.throughput.limit";
+    static final String DEAD_LETTER_ARN = "sqs.dead.letter.arn";
+    static final String REDRIVE_PERMISSION = "sqs.redrive.permission";
+    static final String REDRIVE_SOURCES = "sqs.redrive.sources";
+    static final String MANAGED_ENCRYPTION = "sqs.managed.encryption";
+    static final String KMS_KEY = "sqs.kms.key";
+    static final String KMS_REUSE_SECONDS = "sqs.kms.reuse.seconds";
+
+    static final String QUEUE_SCOPE = "queue";
+    static final String GROUP_SCOPE = "messageGroup";
+
+    /** The pattern of an ARN without the queue's name, in any partition, region and account. */
+    static final String ARN_PREFIX = "arn:[\\w-]{1,64}:sqs:[\\w-]{0,64}:[\\w-]{0,64}:";
+
+    private static final Pattern ARN = Pattern.compile(ARN_PREFIX + "([\\w.-]{1,255})");
 
     /** SQS's limit for the body and the attributes of a message, and for all messages of a batch. */
     static final int MESSAGE_BYTES_MAX = 1 << 20;
@@ -39,6 +58,12 @@ record SqsQueue(String name, long topicId, int partitions, Map<String, String> s
 
     static String arn(String name) {
         return "arn:aws:sqs:us-east-1:" + ACCOUNT + ":" + name;
+    }
+
+    /** Returns the name of the queue that an ARN selects, or empty if the text is not the ARN of a queue. */
+    static Optional<String> nameInArn(String arn) {
+        Matcher matcher = ARN.matcher(arn);
+        return matcher.matches() ? Optional.of(matcher.group(1)) : Optional.empty();
     }
 
     boolean isFifo() {
@@ -71,7 +96,8 @@ record SqsQueue(String name, long topicId, int partitions, Map<String, String> s
      * window, so several partitions cannot compare the ids of the whole queue.
      */
     boolean deduplicatesByGroup() {
-        return partitions > 1 && featureLevel >= FeatureRange.RELEASE_5_LEVEL;
+        return GROUP_SCOPE.equals(settings.get(DEDUPLICATION_SCOPE))
+                || (partitions > 1 && featureLevel >= FeatureRange.RELEASE_5_LEVEL);
     }
 
     /** Returns whether the queue's delay is applied by its share group, instead of the scheduler. */

@@ -33,9 +33,9 @@ public final class SqsSignature {
 
     private SqsSignature() {}
 
-    /** Returns whether the value of an {@code Authorization} header is a signature, valid or not. */
-    public static boolean isSignature(String authorization) {
-        return authorization.startsWith("AWS4-");
+    /** Returns whether the {@code Authorization} header of a request is a signature, valid or not. */
+    static boolean isPresent(Http1Request head) {
+        return head.header("Authorization").orElse("").startsWith("AWS4-");
     }
 
     /** Returns what is wrong with a request's signature, or empty if it is valid. The text does not quote the request. */
@@ -57,8 +57,12 @@ public final class SqsSignature {
                 .splitToStream(authorization.group("headers"))
                 .distinct()
                 .toList();
-        if (!signedHeaders.containsAll(List.of("host", timeHeader, "x-amz-target"))) {
-            return Optional.of("the signature must cover the headers host, " + timeHeader + " and x-amz-target");
+        // The action of the query protocol is in the URL or the body, which every signature covers.
+        List<String> needed = JsonProtocol.matches(head)
+                ? List.of("host", timeHeader, JsonProtocol.TARGET_HEADER.toString())
+                : List.of("host", timeHeader);
+        if (!signedHeaders.containsAll(needed)) {
+            return Optional.of("the signature must cover the headers " + String.join(", ", needed));
         }
         byte[] expected = sign(
                 CanonicalRequest.hash(head, signedHeaders, body), secret, time.get(), authorization.group("region"));

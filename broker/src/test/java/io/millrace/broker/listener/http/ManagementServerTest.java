@@ -214,6 +214,28 @@ class ManagementServerTest {
                 .isEqualTo(100);
     }
 
+    /** A page that has rebound its name to the broker sends no Origin with a GET request. */
+    @Test
+    void sqsGetRequestNeedsAKnownHost() throws IOException {
+        assertThat(status(PORT, get("/?Action=ListQueues", "localhost"))).isEqualTo(200);
+        assertThat(status(PORT, get("/?Action=ListQueues", "evil.example"))).isEqualTo(403);
+    }
+
+    @Test
+    void longPollOfTheQueryProtocolCountsAsWaiting() throws IOException {
+        RequestBudget requests = budget(64 << 20);
+        List<BooleanSupplier> polls = new CopyOnWriteArrayList<>();
+        int port = bind(withWaitingPolls(requests, polls), connections(100, 1 << 20), LONG, Optional.empty());
+        String poll = "POST / HTTP/1.1\r\nHost: balancer.example\r\nContent-Type: application/x-www-form-urlencoded"
+                + "\r\nContent-Length: 25\r\n\r\na=b&Action=ReceiveMessage";
+        try (Socket _ = send(port, poll)) {
+            Await.until("the poll waits", () -> !polls.isEmpty());
+
+            assertThat(requests.smallUsage().used()).isZero();
+            assertThat(requests.waitingUsage().used()).isPositive();
+        }
+    }
+
     @Test
     void longPollsLeaveConnectionsAndMemoryForOtherRequests() throws IOException {
         RequestBudget requests = budget(64 << 20);

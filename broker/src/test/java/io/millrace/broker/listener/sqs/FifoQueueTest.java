@@ -298,6 +298,16 @@ class FifoQueueTest extends SqsTestBase {
     }
 
     @Test
+    void scopeMessageGroupComparesIdsWithinEachMessageGroup() {
+        String queue = newQueue(Map.of("DeduplicationScope", "messageGroup"));
+
+        List.of("a", "b", "a").forEach(group -> send(queue, group, "id", group));
+
+        assertThat(counts(queue)).containsExactly("2", "0", "0");
+        assertThat(next(queue).attributesAsStrings()).containsEntry("MessageDeduplicationId", "id");
+    }
+
+    @Test
     void queueWithSeveralPartitionsComparesIdsWithinEachMessageGroup() {
         String queue = newName();
         create(queue, 2, 1);

@@ -18,6 +18,8 @@ import software.amazon.awssdk.services.sqs.model.QueueDoesNotExistException;
 /** Tests the routing, the errors and the lookup of queues. */
 @Tag("slow")
 class SqsEndpointTest extends SqsTestBase {
+    private static final String SIGNATURE = "AWS4-HMAC-SHA256 Credential=any/20270101/r/sqs/aws4_request";
+
     @Test
     void everyTopicExceptAnInternalOneIsAQueue() {
         String topic = newTopic(1);
@@ -57,26 +59,56 @@ class SqsEndpointTest extends SqsTestBase {
     }
 
     @Test
-    void queryProtocolGetsAnErrorInItsOwnFormat() throws Exception {
-        var client = broker.httpClient(Optional.empty());
-        for (HttpRequest.Builder request : List.of(
-                form("/prefix").header("Authorization", "AWS4-HMAC-SHA256 Credential=any/20270101/r/sqs/aws4_request"),
-                form("/"),
-                form("/000000000000/jobs"),
-                HttpRequest.newBuilder(broker.httpUri("/?Action=SendMessage&QueueUrl=jobs&MessageBody=x")),
-                HttpRequest.newBuilder(broker.httpUri("/000000000000/jobs?MessageBody=x&Action=SendMessage")),
-                HttpRequest.newBuilder(broker.httpUri("/?X-Amz-Expires=60&X-Amz-Signature=0")))) {
-            var response = client.send(request.build(), HttpResponse.BodyHandlers.ofString());
+    void queryProtocolRunsTheSameActions() throws Exception {
+        String queue = "/000000000000/by-query";
 
-            assertThat(response.statusCode()).as("%s", response).isEqualTo(400);
-            assertThat(response.body()).startsWith("<ErrorResponse>").contains("only the JSON protocol");
-        }
+        assertThat(send(200, form("/", "Action=CreateQueue&QueueName=by-query&Tag.1.Key=a&Tag.1.Value=b")))
+                .contains("<QueueUrl>" + urlOf("by-query") + "</QueueUrl>");
+        assertThat(send(200, get(queue + "?Action=ListQueueTags"))).contains("<Tag><Key>a</Key><Value>b</Value></Tag>");
+        assertThat(send(200, form(queue, "Action=ReceiveMessage"))).contains("<ReceiveMessageResult/>");
+        send(200, get(queue + "?Action=SendMessage&MessageBody=a%0D%3C").header("Authorization", SIGNATURE));
+
+        assertThat(send(200, form("/", "QueueUrl=by-query&WaitTimeSeconds=20&Action=ReceiveMessage")))
+                .contains("<Body>a&#xD;&lt;</Body>");
     }
 
-    private static HttpRequest.Builder form(String path) {
-        return HttpRequest.newBuilder(broker.httpUri(path))
+    @Test
+    void queryProtocolGetsItsErrorsInXml() throws Exception {
+        assertThat(send(400, form("/", "Action=GetQueueUrl&QueueName=missing")))
+                .contains("<Type>Sender</Type><Code>AWS.SimpleQueueService.NonExistentQueue</Code>");
+        assertThat(send(400, form("/", "Action=Other"))).contains("<Code>InvalidAction</Code>");
+        assertThat(send(400, form("/prefix", "").header("Authorization", SIGNATURE)))
+                .contains("<Code>MissingAction</Code>");
+        assertThat(send(400, get("/?Action=ListQueues&X-Amz-Signature=0")))
+                .contains("<ErrorResponse", "presigned URLs");
+    }
+
+    @Test
+    void webPageCannotChangeAQueue() throws Exception {
+        String topic = newTopic(1);
+        String deletion = "Action=DeleteQueue&QueueUrl=" + topic;
+
+        assertThat(send(403, get("/?" + deletion))).contains("Use POST");
+        assertThat(send(403, form("/", deletion).header("Origin", "http://page.example")))
+                .contains("<Code>AccessDenied</Code>");
+
+        assertThat(topicNamed(topic).getName()).isEqualTo(topic);
+    }
+
+    private static HttpRequest.Builder get(String target) {
+        return HttpRequest.newBuilder(broker.httpUri(target));
+    }
+
+    private static HttpRequest.Builder form(String path, String body) {
+        return get(path)
                 .header("Content-Type", "application/x-www-form-urlencoded; charset=utf-8")
-                .POST(HttpRequest.BodyPublishers.ofString("Action=ListQueues"));
+                .POST(HttpRequest.BodyPublishers.ofString(body));
+    }
+
+    private static String send(int status, HttpRequest.Builder request) throws Exception {
+        var response = broker.httpClient(Optional.empty()).send(request.build(), HttpResponse.BodyHandlers.ofString());
+        assertThat(response.statusCode()).as(response.body()).isEqualTo(status);
+        return response.body();
     }
 
     @Test

@@ -2,6 +2,7 @@ package io.millrace.broker.listener.sqs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.broker.listener.net.http1.Http1Text;
 import io.millrace.errors.ClusterError;
 import io.millrace.errors.RequestError;
 import org.junit.jupiter.api.Test;
@@ -13,7 +14,9 @@ class SqsErrorTest {
     @ParameterizedTest
     @ValueSource(ints = {408, 429, 500, 503, 504})
     void temporaryRefusalHasAStatusThatACeleryWorkerSurvives(int refusal) {
-        assertThat(SqsEndpoint.refusal(refusal, "Try again.").status()).isIn(408, 500, 502, 503, 504);
+        var request = Http1Text.request("POST /", "X-Amz-Target: AmazonSQS.ReceiveMessage");
+
+        assertThat(SqsEndpoint.refusal(request, refusal, "Try again.").status()).isIn(408, 500, 502, 503, 504);
     }
 
     @Test

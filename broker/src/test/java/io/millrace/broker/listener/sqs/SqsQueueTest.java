@@ -263,6 +263,33 @@ class SqsQueueTest extends SqsTestBase {
     }
 
     @Test
+    void redriveAllowPolicyLimitsTheNewSourcesInEveryProtocol() {
+        var byQueue = Map.of(
+                "RedriveAllowPolicy",
+                "{\"redrivePermission\":\"byQueue\",\"sourceQueueArns\":[\"arn:aws:sqs:eu-west-1:1:invited\"]}");
+        createQueue("guarded", byQueue);
+        assertThat(attributes("guarded", "RedriveAllowPolicy")).isEqualTo(byQueue);
+
+        createQueue("invited", redriveTo("guarded", 3));
+        assertThat(assertFails("InvalidParameterValue", () -> createQueue("vited", redriveTo("guarded", 3))))
+                .hasMessageContaining("RedriveAllowPolicy");
+        assertFails(MISSING, () -> attributes("vited", "All"));
+        createQueue("vited", Map.of());
+        assertFails("InvalidParameterValue", () -> set("vited", redriveTo("guarded", 3)));
+        assertThat(failure(() -> configure("vited", "dead.letter.topic", "guarded"))
+                        .reason())
+                .isEqualTo(ErrorReason.POLICY_VIOLATION);
+
+        set("guarded", Map.of("RedriveAllowPolicy", "{\"redrivePermission\":\"denyAll\"}"));
+        set("invited", redriveTo("guarded", 4));
+        set("invited", Map.of("RedrivePolicy", ""));
+        assertFails("InvalidParameterValue", () -> set("invited", redriveTo("guarded", 3)));
+
+        set("guarded", Map.of("RedriveAllowPolicy", ""));
+        set("vited", redriveTo("guarded", 3));
+    }
+
+    @Test
     void invalidRequestCreatesNothing() {
         for (String name : List.of("a.b", "x".repeat(81), "__groups", "flagless.fifo")) {
             assertFails("InvalidParameterValue", () -> createQueue(name, Map.of()));
@@ -283,8 +310,7 @@ class SqsQueueTest extends SqsTestBase {
                         "DelaySeconds", "soon",
                         "Policy", "{}",
                         "KmsMasterKeyId", "alias/aws/sqs",
-                        "SqsManagedSseEnabled", "true",
-                        "RedriveAllowPolicy", "{\"redrivePermission\":\"denyAll\"}")
+                        "SqsManagedSseEnabled", "true")
                 .forEach((name, value) ->
                         assertFails("InvalidAttributeValue", () -> createQueue("refused", Map.of(name, value))));
         for (String name : List.of("Colour", "QueueArn", "ContentBasedDeduplication")) {

@@ -32,7 +32,10 @@ class SqsSignatureTest {
 
             {"QueueUrl":"jobs"}""";
 
-    /** The file has requests of the AWS SDK for Java 1.12.788, and of botocore 1.43 with every header signed. */
+    /**
+     * The file has requests of the AWS SDK for Java 1.12.788, of botocore 1.43 with every header signed, and
+     * of botocore 1.29 in the query protocol.
+     */
     @Test
     void recordedRequestsAreValid() throws IOException {
         String recorded = Resources.toString(Resources.getResource(getClass(), "signed-requests.txt"), ISO_8859_1);
@@ -40,6 +43,23 @@ class SqsSignatureTest {
         assertThat(Splitter.on("\n---\n").splitToList(recorded.strip()))
                 .hasSizeGreaterThan(1)
                 .allSatisfy(request -> assertThat(problemOf(request)).isEmpty());
+    }
+
+    /** From botocore 1.29. */
+    @Test
+    void signatureCoversTheActionOfAGetRequest() {
+        String request = """
+                GET /000000000000/jobs?Action=SendMessage&MessageBody=a+b%2B%C3%A9 HTTP/1.1
+                Host: localhost:9192
+                X-Amz-Date: 20270110T020325Z
+                Authorization: AWS4-HMAC-SHA256 Credential=MRAK2222222222222222/20270110/us-east-1/sqs/aws4_request, \
+                SignedHeaders=host;x-amz-date, Signature=c1ebf373ac412ad319f0d92db089765f7fa084d4274784bf0dca0df2e519689f
+
+                """;
+
+        assertThat(problemOf(request)).isEmpty();
+        assertThat(problemOf(request.replace("SendMessage", "PurgeQueue"))).isPresent();
+        assertThat(problemOf(request.replace("jobs", "other"))).isPresent();
     }
 
     @Test
