@@ -40,8 +40,8 @@ updates:
 
   - package-ecosystem: npm
     directories:
-      [/.ci/eslint, /tests/cluster/console, /tests/cluster/kafka, /tests/cluster/schemas, /samples/node,
-       /samples/sqs-consumer]
+      [/.ci/eslint, /tests/cluster/console, /tests/cluster/kafka, /tests/cluster/schemas, /tests/cluster/sqs,
+       /samples/node, /samples/sqs-consumer]
     schedule:
       interval: monthly
     groups:

@@ -66,6 +66,8 @@ stage_ecosystem() {
     check_sqs_through_each_kill
     echo "== the same with security"
     check_sqs_through_each_kill --secure
+    echo "== queue definitions with Terraform"
+    .ci/terraform
 }
 
 stage_platforms() {
