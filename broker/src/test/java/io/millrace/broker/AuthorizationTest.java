@@ -544,10 +544,24 @@ class AuthorizationTest {
     @Test
     void recordOfAScheduledMessageNeedsTheRightToRead() throws Exception {
         String request = "{'id':'public:1','includeRecord':true}";
+        String keys = fill("{'topic':'$T','includeKeys':true}");
         grant(allow(WRITE, Resource.topic(topic)));
+        assertThat(reason(alice.send("ListScheduledMessages", keys))).isEqualTo(DENIED);
         assertThat(reason(alice.send("DescribeScheduledMessage", request))).isEqualTo(DENIED);
         grant(allow(Operation.READ, Resource.topic(topic)));
         assertThat(reason(alice.send("DescribeScheduledMessage", request))).isEmpty();
+        assertThat(reason(alice.send("ListScheduledMessages", keys))).isEmpty();
+    }
+
+    @Test
+    void plannedResetNeedsTheRightToReadItsTopics() throws Exception {
+        String request = fill("{'group':'$G','plan':{'offsets':[{'topic':'$T'}]},'dryRun':true}");
+        for (String rpc : List.of("ResetOffsets", "ResetShareGroup")) {
+            grant(allow(Operation.READ, Resource.group(group)));
+            assertThat(reason(alice.send(rpc, request))).isEqualTo(DENIED);
+            grant(allow(Operation.READ, Resource.group(group)), allow(Operation.READ, Resource.topic(topic)));
+            assertThat(reason(alice.send(rpc, request))).isEmpty();
+        }
     }
 
     @Test

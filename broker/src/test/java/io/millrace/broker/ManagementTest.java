@@ -131,15 +131,19 @@ class ManagementTest extends SingleBrokerTestBase {
         for (var rpc : AnyRequestClient.RPCS.values()) {
             if (rpc.getOptions().hasExtension(Http.http)) {
                 HttpBinding binding = rpc.getOptions().getExtension(Http.http);
-                String operation = binding.hasPost() ? "POST " + binding.getPost() : "GET " + binding.getGet();
+                String operation = operationOf(binding);
                 assertThat(endpoints).contains(operation);
                 binding.getAdditionalBindingsList()
-                        .forEach(more -> assertThat(endpoints).contains("GET " + more.getGet()));
+                        .forEach(more -> assertThat(endpoints).contains(operationOf(more)));
                 if (!binding.getExample().isEmpty()) {
                     openApi.checkRequest(operation, binding.getExample());
                 }
             }
         }
+    }
+
+    private static String operationOf(HttpBinding binding) {
+        return binding.hasPost() ? "POST " + binding.getPost() : "GET " + binding.getGet();
     }
 
     @Test
@@ -645,6 +649,11 @@ class ManagementTest extends SingleBrokerTestBase {
         assertThat(page.path("records")).hasSize(500);
         assertThat(page.path("nextOffset").asLong()).isEqualTo(500);
         assertThat(filtered.at("/records/0/offset").asLong()).isEqualTo(600);
+        assertThat(page.path("filterSkipReason").asText()).isEmpty();
+        assertThat(json(postAction("fetch", start + ", \"filter\": \"headers.absent == 'x'\"}"))
+                        .path("filterSkipReason")
+                        .asText())
+                .contains("'absent' is missing");
         assertThat(postAction("fetch", start + ", \"filter\": \"(\"}").statusCode())
                 .isEqualTo(400);
         assertThat(json(postAction("list-offsets", start + "}")).path("latest").asLong())

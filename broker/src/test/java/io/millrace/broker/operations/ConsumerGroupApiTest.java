@@ -222,6 +222,31 @@ class ConsumerGroupApiTest extends SingleBrokerTestBase {
     }
 
     @Test
+    void planOfADryRunSkipsNoLaterRecord() {
+        String topic = newTopic(2);
+        messages.produce(records(topic, 1, value("a")));
+        groups.commitOffsets(committing(topic, 0, 0).build());
+        var request = ResetOffsetsRequest.newBuilder().setGroup(group);
+        List<OffsetReset> plan = groups.resetOffsets(
+                        request.clone().setLatest(true).setDryRun(true).build())
+                .getOffsetsList();
+        messages.produce(records(topic, 0, value("later")));
+        messages.produce(records(topic, 1, value("later")));
+
+        request.getPlanBuilder().addAllOffsets(plan);
+        groups.resetOffsets(request.build());
+
+        assertThat(committed()).extracting(it -> it.getOffset()).containsExactly(0L, 1L);
+        for (var invalid : List.of(
+                request.clone().addPartitions(TopicPartitions.newBuilder().setTopic(topic)),
+                request.clone().setPlan(request.getPlan().toBuilder().clearOffsets()),
+                request.clone().setPlan(request.getPlan().toBuilder().addOffsets(plan.getFirst())))) {
+            assertThat(failure(() -> groups.resetOffsets(invalid.build())).reason())
+                    .isEqualTo(ErrorReason.INVALID_REQUEST);
+        }
+    }
+
+    @Test
     void offsetsCanBeResetOnlyInEmptyGroups() {
         String topic = newTopic(1);
         for (String text : List.of("a", "b", "c", "d")) {

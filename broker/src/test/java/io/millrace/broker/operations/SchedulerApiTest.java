@@ -93,6 +93,30 @@ class SchedulerApiTest {
     }
 
     @Test
+    void pageWithKeysHasNoValuesAndEndsAtItsSizeLimit() {
+        create("keyed", Map.of());
+        for (int i = 0; i < 6; i++) {
+            Record large = value("x".repeat(900_000));
+            schedule(request(
+                    "keyed", delayed(large.toBuilder().setKey(utf8("k" + i)).build())));
+        }
+        var request =
+                ListScheduledMessagesRequest.newBuilder().setTopic("keyed").setIncludeKeys(true);
+
+        var first = scheduler.listScheduledMessages(request.build());
+        var last = scheduler.listScheduledMessages(
+                request.setPageToken(first.getNextPageToken()).build());
+
+        assertThat(first.getMessagesList()).hasSize(5);
+        assertThat(last.getMessagesList())
+                .extracting(message -> message.getRecord())
+                .containsExactly(Record.newBuilder().setKey(utf8("k5")).build());
+        assertThat(last.getNextPageToken()).isEmpty();
+        AdminServiceGrpc.newBlockingStub(broker.channel())
+                .deleteTopic(DeleteTopicRequest.newBuilder().setName("keyed").build());
+    }
+
+    @Test
     void onlyAnIdenticalRequestIsARetry() {
         create("retried", Map.of());
         var request = request("retried", delayed(value("a"))).setRequestId("r");

@@ -196,7 +196,10 @@ public final class GroupCommands implements Runnable {
                         + " Default: all topics with committed offsets.")
         private List<String> topics = new ArrayList<>();
 
-        @Option(names = "--dry-run", description = "Show the new offsets without committing them.")
+        @Option(
+                names = "--dry-run",
+                description = "Show the new offsets without committing them. A later run with 'latest' also skips the"
+                        + " records that have arrived meanwhile. To keep them, give both runs the same time.")
         boolean dryRun;
 
         /** The parsed value of {@code --to}. */

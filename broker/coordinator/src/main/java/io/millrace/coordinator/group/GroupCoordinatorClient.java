@@ -390,7 +390,8 @@ public final class GroupCoordinatorClient {
      * @param timestampMillis the timestamp to look up, or empty if {@code selector} needs none
      * @param selector picks the new offset from a partition's offsets
      */
-    public record ResetTarget(OptionalLong timestampMillis, Function<PartitionReply.Offsets, Long> selector) {}
+    public record ResetTarget(
+            OptionalLong timestampMillis, BiFunction<PartitionTarget, PartitionReply.Offsets, Long> selector) {}
 
     /**
      * The reset of one partition.
@@ -443,7 +444,7 @@ public final class GroupCoordinatorClient {
             List<PartitionTarget> targets, Map<PartitionKey, Long> before, ResetTarget to, long timeoutMillis) {
         return Stages.all(targets.stream()
                 .map(target -> offsets(target, to.timestampMillis(), timeoutMillis)
-                        .thenApply(to.selector())
+                        .thenApply(found -> to.selector().apply(target, found))
                         .thenApply(after -> new Reset(target, Optional.ofNullable(before.get(target.key())), after)))
                 .toList());
     }

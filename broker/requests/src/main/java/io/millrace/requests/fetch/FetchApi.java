@@ -285,10 +285,10 @@ public final class FetchApi {
             access.require(context.caller(), Operation.READ, Resource.topic(target.topic())); // again, after the wait
             FetchResult result = FetchResult.of(found, format, request.getOffset(), limits.maxBytes());
             memory.complete(result.heapBytes());
+            OptionalInt leader =
+                    mode.anyReplica() ? OptionalInt.empty() : leaders.remoteLeader(target, context.caller());
             return new OutboundResponse<>(
-                    result.response(
-                            target,
-                            mode.anyReplica() ? OptionalInt.empty() : leaders.remoteLeader(target, context.caller())),
+                    filter.withSkipReason(result.response(target, leader)),
                     found.batches().files(),
                     memory::release);
         };

@@ -12,6 +12,7 @@ import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.WorkBacklog;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.requests.request.AccessControl;
 import java.util.concurrent.CompletableFuture;
@@ -68,6 +69,7 @@ final class ReadFilters {
         private final String expression;
         private final ReadContext context;
         private volatile long skippedBytes;
+        private volatile String skipReason = "";
 
         private ReadFilter(String expression, ReadContext context) {
             this.expression = expression;
@@ -108,6 +110,13 @@ final class ReadFilters {
             return bytes;
         }
 
+        /** Returns the response to the latest read, with the reason why the filter has skipped records, if any. */
+        FetchResponse withSkipReason(FetchResponse response) {
+            return skipReason.isEmpty()
+                    ? response
+                    : response.toBuilder().setFilterSkipReason(skipReason).build();
+        }
+
         private RecordFilter compile() {
             if (context.isClosed()) {
                 throw new RequestError.Overloaded("the call ended while it waited for its filter", 0).asException();
@@ -122,6 +131,7 @@ final class ReadFilters {
             LogSlice kept = filter.apply(fetched.batches());
             failures.add(lookup.hasPending() ? 0 : scan.failures());
             skippedBytes = Math.max(0, filter.storedBytes() - kept.sizeBytes());
+            skipReason = filter.skipReason();
             filter.failedOffset().ifPresent(failed -> {
                 throw new PartitionError.FilterFailed(
                                 target.topic(),

@@ -1,5 +1,6 @@
 package io.millrace.requests.fetch;
 
+import io.millrace.coordinator.filter.ExpressionError;
 import io.millrace.coordinator.filter.FilterScan;
 import io.millrace.coordinator.filter.RecordFilter;
 import io.millrace.protocol.record.RecordBatch;
@@ -11,6 +12,7 @@ import io.millrace.raft.model.Payload;
 import java.io.ByteArrayOutputStream;
 import java.util.Iterator;
 import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The filtering of the batches of one read. The result looks like a compacted log, so clients need no special handling.
@@ -28,6 +30,7 @@ final class SliceFilter {
     private long decodedBytes;
     private long storedBytes;
     private OptionalLong failedOffset = OptionalLong.empty();
+    private @Nullable ExpressionError lastMissing;
 
     SliceFilter(FilterScan scan, long fromOffset) {
         this.scan = scan;
@@ -68,6 +71,11 @@ final class SliceFilter {
         return failedOffset;
     }
 
+    /** Returns what the last record with the result {@code MISSING} lacks, or an empty string if there was none. */
+    String skipReason() {
+        return lastMissing == null ? "" : lastMissing.message();
+    }
+
     private boolean keeps(RecordCursor record) {
         if (record.offset() < fromOffset) {
             return false;
@@ -84,6 +92,9 @@ final class SliceFilter {
         }
         if (result == RecordFilter.Result.FAILED && isFirst) {
             failedOffset = OptionalLong.of(record.offset());
+        }
+        if (result == RecordFilter.Result.MISSING) {
+            lastMissing = scan.error();
         }
         return result == RecordFilter.Result.MATCH;
     }

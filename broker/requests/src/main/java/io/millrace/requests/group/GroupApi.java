@@ -22,12 +22,10 @@ import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.errors.ApiError;
 import io.millrace.errors.ApiException;
 import io.millrace.errors.GroupError;
-import io.millrace.errors.RequestError;
 import io.millrace.errors.TopicError;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.capacity.PerOwner;
 import io.millrace.node.routing.PartitionTarget;
-import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
@@ -65,7 +63,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -393,10 +390,12 @@ public final class GroupApi {
         Resource group = Resource.group(request.getGroup());
         access.require(context, Operation.READ, group);
         access.requireTopics(
-                context, Operation.READ, request.getPartitionsList().stream().map(TopicPartitions::getTopic));
+                context,
+                Operation.READ,
+                ResetRequests.partitions(request).stream().map(TopicPartitions::getTopic));
         var done = request.getDryRun()
                 ? reset.get()
-                : access.audited(context, group, action, GroupConversions.auditDetails(request), reset);
+                : access.audited(context, group, action, ResetRequests.auditDetails(request), reset);
         return done.thenApply(all -> ResetOffsetsResponse.newBuilder()
                 .addAllOffsets(all.stream().map(GroupConversions::reset).toList())
                 .build());
@@ -413,23 +412,21 @@ public final class GroupApi {
                 .flatMap(id -> topics.topicWithId(id).stream())
                 .map(topic -> topics.partition(topic, 0))
                 .toList();
-        List<PartitionTarget> chosen = request.getPartitionsCount() == 0
-                ? allPartitionsOfTopics(consumed, context)
-                : targets(request.getPartitionsList());
-        return groups.as(access.owner(context)).planReset(chosen, before, resetTarget(request), timeout(context));
+        GroupCoordinatorClient.ResetTarget to = ResetRequests.target(request);
+        List<PartitionTarget> named = targets(ResetRequests.partitions(request));
+        List<PartitionTarget> chosen = named.isEmpty() ? allPartitionsOfTopics(consumed, context) : named;
+        return groups.as(access.owner(context)).planReset(chosen, before, to, timeout(context));
     }
 
     private CompletionStage<List<GroupCoordinatorClient.Reset>> reset(
             ResetOffsetsRequest request, RequestContext context) {
         checkGroupOrEmpty(request.getGroup());
-        GroupCoordinatorClient.ResetTarget to = resetTarget(request);
-        List<PartitionTarget> chosen = targets(request.getPartitionsList());
+        GroupCoordinatorClient.ResetTarget to = ResetRequests.target(request);
+        List<PartitionTarget> named = targets(ResetRequests.partitions(request));
         return groups.as(access.owner(context))
                 .reset(
                         request.getGroup(),
-                        committedPartitions -> request.getPartitionsCount() == 0
-                                ? allPartitionsOfTopics(committedPartitions, context)
-                                : chosen,
+                        committed -> named.isEmpty() ? allPartitionsOfTopics(committed, context) : named,
                         to,
                         request.getDryRun(),
                         timeout(context));
@@ -446,28 +443,6 @@ public final class GroupApi {
                 .filter(topic -> access.allows(context, Operation.READ, Resource.topic(topic)))
                 .map(topic -> TopicPartitions.newBuilder().setTopic(topic).build())
                 .toList());
-    }
-
-    private static GroupCoordinatorClient.ResetTarget resetTarget(ResetOffsetsRequest request) {
-        OptionalLong none = OptionalLong.empty();
-        return switch (request.getToCase()) {
-            case EARLIEST -> new GroupCoordinatorClient.ResetTarget(none, PartitionReply.Offsets::logStartOffset);
-            case LATEST -> new GroupCoordinatorClient.ResetTarget(none, PartitionReply.Offsets::highWatermark);
-            case TIMESTAMP_MILLIS ->
-                new GroupCoordinatorClient.ResetTarget(
-                        OptionalLong.of(request.getTimestampMillis()),
-                        found -> found.atTimestamp().map(at -> at.offset()).orElse(found.highWatermark()));
-            case OFFSET -> {
-                check(request.getOffset() >= 0, "offset", "must not be negative");
-                yield new GroupCoordinatorClient.ResetTarget(
-                        none,
-                        range ->
-                                Math.max(range.logStartOffset(), Math.min(request.getOffset(), range.highWatermark())));
-            }
-            case TO_NOT_SET ->
-                throw new RequestError.InvalidRequest("to", "must be one of earliest, latest, timestamp_millis, offset")
-                        .asException();
-        };
     }
 
     // Administration.

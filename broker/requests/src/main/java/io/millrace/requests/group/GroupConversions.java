@@ -12,9 +12,7 @@ import io.millrace.protocol.v1.CommittedOffset;
 import io.millrace.protocol.v1.DescribeGroupResponse;
 import io.millrace.protocol.v1.GroupMember;
 import io.millrace.protocol.v1.OffsetReset;
-import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.requests.request.RequestContext;
-import java.util.Locale;
 import java.util.Map;
 
 /** Conversions from group state to protobuf messages. */
@@ -23,20 +21,6 @@ final class GroupConversions {
 
     static MemberSettings.Subscriber subscriber(RequestContext caller) {
         return new MemberSettings.Subscriber(caller.principal().name(), caller.host());
-    }
-
-    static Map<String, Object> auditDetails(ResetOffsetsRequest request) {
-        return Map.of(
-                "to",
-                switch (request.getToCase()) {
-                    case OFFSET -> "offset " + request.getOffset();
-                    case TIMESTAMP_MILLIS -> "timestamp " + request.getTimestampMillis();
-                    default -> request.getToCase().name().toLowerCase(Locale.ROOT);
-                },
-                "partitions",
-                request.getPartitionsList().stream()
-                        .map(of -> of.getTopic() + " " + of.getPartitionsList())
-                        .toList());
     }
 
     static CommittedOffset offset(StoredOffset offset, Map<Long, String> names) {

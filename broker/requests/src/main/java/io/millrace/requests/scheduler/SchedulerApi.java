@@ -67,6 +67,9 @@ public final class SchedulerApi {
     private static final int PAGE_SIZE_DEFAULT = 100;
     private static final int PAGE_SIZE_MAX = 1_000;
 
+    /** A page with keys ends with the record that reaches this total size. */
+    private static final int PAGE_BYTES_MAX = 4 << 20;
+
     /** For a backup that lacks the original interval. This one leaves time to restore the checker's database. */
     private static final int RESTORED_CHECK_INTERVAL_MILLIS = 5 * 60_000;
 
@@ -211,24 +214,72 @@ public final class SchedulerApi {
     public CompletionStage<ListScheduledMessagesResponse> listScheduledMessages(
             ListScheduledMessagesRequest request, RequestContext caller) {
         TopicMetadata topic = authorized(caller, Operation.DESCRIBE, request.getTopic());
+        return findPage(topic, request, caller)
+                .thenApply(found -> page(
+                        found,
+                        found.getEntriesList().stream()
+                                .limit(pageSize(request))
+                                .map(entry -> message(topic, entry).build())
+                                .toList()));
+    }
+
+    /**
+     * Returns one page, with the keys if the request includes them. That requires {@code READ} on the topic, and can
+     * fail with {@code QUOTA_EXCEEDED}.
+     *
+     * @param account is charged for the records until the caller closes it
+     */
+    public CompletionStage<ListScheduledMessagesResponse> listScheduledMessages(
+            ListScheduledMessagesRequest request, RequestContext caller, ResponseMemoryPool.Account account) {
+        if (!request.getIncludeKeys()) {
+            return listScheduledMessages(request, caller);
+        }
+        TopicMetadata topic = authorized(caller, Operation.READ, request.getTopic());
+        return findPage(topic, request, caller).thenCompose(found -> {
+            List<IndexEntry> all = found.getEntriesList();
+            int count = 0;
+            long bytes = 0;
+            while (count < Math.min(all.size(), pageSize(request)) && bytes < PAGE_BYTES_MAX) {
+                bytes += all.get(count++).getSizeBytes();
+            }
+            quotas.fetch().require(caller.principal(), bytes);
+            return withRecords(topic, all.subList(0, count), caller, account)
+                    .thenApply(messages -> page(
+                            found, messages.stream().map(SchedulerApi::onlyKey).toList()));
+        });
+    }
+
+    /** Finds one entry more than a page holds, which shows whether another page follows. */
+    private CompletionStage<Found> findPage(
+            TopicMetadata topic, ListScheduledMessagesRequest request, RequestContext caller) {
         ScheduleValidator.checkRange("page_size", request.getPageSize(), 0, PAGE_SIZE_MAX);
-        int pageSize = request.getPageSize() == 0 ? PAGE_SIZE_DEFAULT : request.getPageSize();
         String token = request.getPageToken();
         long afterId =
                 token.isEmpty() ? 0 : ScheduledId.parse("page_token", token).number();
         SchedulerCommand.Builder command = SchedulerCommand.newBuilder();
-        command.getListMessagesBuilder().setAfterId(afterId).setLimit(pageSize + 1);
-        var reply = schedulers.find(topic, command, access.owner(caller), timeouts.timeoutMillis(caller));
-        return reply.thenApply(found -> {
-            var response = ListScheduledMessagesResponse.newBuilder().setTotal(found.getTotal());
-            found.getEntriesList().stream()
-                    .limit(pageSize)
-                    .forEach(entry -> response.addMessages(message(topic, entry)));
-            if (found.getEntriesCount() > pageSize) {
-                response.setNextPageToken(response.getMessages(pageSize - 1).getId());
-            }
-            return response.build();
-        });
+        command.getListMessagesBuilder().setAfterId(afterId).setLimit(pageSize(request) + 1);
+        return schedulers.find(topic, command, access.owner(caller), timeouts.timeoutMillis(caller));
+    }
+
+    private static int pageSize(ListScheduledMessagesRequest request) {
+        return request.getPageSize() == 0 ? PAGE_SIZE_DEFAULT : request.getPageSize();
+    }
+
+    private static ListScheduledMessagesResponse page(Found found, List<ScheduledMessage> messages) {
+        boolean hasMore = found.getEntriesCount() > messages.size();
+        return ListScheduledMessagesResponse.newBuilder()
+                .addAllMessages(messages)
+                .setNextPageToken(hasMore ? messages.getLast().getId() : "")
+                .setTotal(found.getTotal())
+                .build();
+    }
+
+    private static ScheduledMessage onlyKey(ScheduledMessage message) {
+        return message.hasRecord()
+                ? message.toBuilder()
+                        .setRecord(message.getRecord().toBuilder().clearValue().clearHeaders())
+                        .build()
+                : message;
     }
 
     /**

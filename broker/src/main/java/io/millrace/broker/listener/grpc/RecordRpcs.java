@@ -119,6 +119,10 @@ final class RecordRpcs {
                         (request, call) ->
                                 api.describeScheduledMessage(request, CallContexts.of(call), accounts.accountOf(call))),
                 unary(
+                        SchedulerServiceGrpc.getListScheduledMessagesMethod(),
+                        (request, call) ->
+                                api.listScheduledMessages(request, CallContexts.of(call), accounts.accountOf(call))),
+                unary(
                         SchedulerServiceGrpc.getPollMessageChecksMethod(),
                         (request, call) ->
                                 api.pollMessageChecks(request, CallContexts.of(call), accounts.accountOf(call))));

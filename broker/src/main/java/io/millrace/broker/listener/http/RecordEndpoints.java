@@ -5,6 +5,8 @@ import io.millrace.errors.RequestError;
 import io.millrace.protocol.v1.DescribeScheduledMessageRequest;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
+import io.millrace.protocol.v1.ListScheduledMessagesRequest;
+import io.millrace.protocol.v1.ListScheduledMessagesResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.Record;
@@ -39,7 +41,8 @@ final class RecordEndpoints {
 
     private record Produced(int partition, List<Long> offsets) {}
 
-    private record Fetched(List<Record> records, long nextOffset, long logStartOffset, long highWatermark) {}
+    private record Fetched(
+            List<Record> records, long nextOffset, long logStartOffset, long highWatermark, String filterSkipReason) {}
 
     private RecordEndpoints() {}
 
@@ -49,6 +52,11 @@ final class RecordEndpoints {
                 ScheduledMessage.class,
                 (request, http) ->
                         charged(apis, http, account -> describe(apis.scheduler(), request, http.caller(), account)));
+        Stream<HttpEndpoint> lists = Transcoder.endpoints(
+                SchedulerServiceGrpc.getListScheduledMessagesMethod(),
+                ListScheduledMessagesResponse.class,
+                (request, http) ->
+                        charged(apis, http, account -> list(apis.scheduler(), request, http.caller(), account)));
         Stream<HttpEndpoint> others = Stream.of(
                 Transcoder.endpoint(
                         MessageServiceGrpc.getProduceMethod(),
@@ -69,7 +77,7 @@ final class RecordEndpoints {
                                                 Json.read(request.body(), PayloadDecoder.Request.class),
                                                 request.caller()))
                         .returning(PayloadDecoder.Response.class));
-        return Stream.concat(others, scheduled).toList();
+        return Stream.of(others, scheduled, lists).flatMap(Function.identity()).toList();
     }
 
     private static CompletionStage<Object> describe(
@@ -82,6 +90,20 @@ final class RecordEndpoints {
                 account.newReservation().resize(jsonBytes(message.getRecord()));
             }
             return message;
+        });
+    }
+
+    private static CompletionStage<Object> list(
+            SchedulerApi api,
+            ListScheduledMessagesRequest request,
+            RequestContext caller,
+            ResponseMemoryPool.Account account) {
+        return api.listScheduledMessages(request, caller, account).thenApply(page -> {
+            account.newReservation()
+                    .resize(page.getMessagesList().stream()
+                            .mapToLong(message -> jsonBytes(message.getRecord()))
+                            .sum());
+            return page;
         });
     }
 
@@ -127,7 +149,8 @@ final class RecordEndpoints {
                     records,
                     truncated ? response.getRecords(RECORDS_MAX).getOffset() : response.getNextOffset(),
                     response.getLogStartOffset(),
-                    response.getHighWatermark());
+                    response.getHighWatermark(),
+                    response.getFilterSkipReason());
         });
     }
 

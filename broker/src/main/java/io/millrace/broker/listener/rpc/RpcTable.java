@@ -195,7 +195,6 @@ public final class RpcTable {
     private static List<RpcBinding<?, ?>> schedulerService(Apis apis) {
         return List.of(
                 bind(SchedulerServiceGrpc.getCancelScheduledMessageMethod(), apis.scheduler()::cancelScheduledMessage),
-                bind(SchedulerServiceGrpc.getListScheduledMessagesMethod(), apis.scheduler()::listScheduledMessages),
                 bind(SchedulerServiceGrpc.getCommitMessageMethod(), apis.scheduler()::commitMessage));
     }
 

@@ -131,6 +131,7 @@ paths:
   /api/v1/disk: {get: {tags: [process], operationId: disk}}
   /api/v1/topics/{topic}: {get: {operationId: topic}}
   /api/v1/scheduled/{message}/record: {get: {operationId: scheduledRecord}}
+  /api/v1/actions/list-scheduled: {post: {operationId: pageScheduledMessages}}
   # RPCs that differ in HTTP.
   /api/v1/features: {get: {operationId: features}}
   /api/v1/actions/abort-transaction: {post: {operationId: abortTransaction}}
@@ -144,7 +145,8 @@ paths:
       description: >-
         Continue at nextOffset, which can advance even if there are no records. The fields partitions and format are
         available only in gRPC.
-  /api/v1/topics/{topic}/scheduled: {get: {description: Returns the first 100 messages and the total number.}}
+  /api/v1/topics/{topic}/scheduled:
+    get: {description: Returns the first 100 messages and the total number. The action list-scheduled has all pages.}
   /api/v1/share-groups/{group}/messages: {get: {description: Returns at most 500 messages.}}
 components:
   securitySchemes:
