@@ -169,6 +169,67 @@ tests:
         exp_samples:
           - {labels: '{alertname="MillraceDeadLetters",severity="warning",job="millrace"}', value: 1}
 
+  # The coordinator of "moved" changes without a new dead letter. That of "failing" changes between two dead letters.
+  - interval: 1m
+    input_series:
+      - {series: 'millrace_queue_dead_letters_total{job="millrace",instance="a",group="failing"}', values: 3 stale}
+      - {series: 'millrace_queue_dead_letters_total{job="millrace",instance="b",group="failing"}', values: _ 4x30}
+      - {series: 'millrace_queue_dead_letters_total{job="millrace",instance="a",group="moved"}', values: 9 stale}
+      - {series: 'millrace_queue_dead_letters_total{job="millrace",instance="b",group="moved"}', values: _ 9x30}
+      - {series: 'millrace_share_messages_total{job="millrace",outcome="dead_lettered"}', values: 0 1x30}
+    alert_rule_test:
+      - alertname: MillraceDeadLetters
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: millrace, group: failing}
+            exp_annotations:
+              summary: Queue failing has written dead letters in the last 15 minutes.
+              description: Read the reasons with 'millrace dlq list', fix the cause, and run 'millrace dlq redrive'.
+      - {alertname: MillraceDeadLetters, eval_time: 17m, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'millrace_queue_visible_messages{group="slow"}', values: 5x30}
+      - {series: 'millrace_queue_oldest_age_seconds{group="slow"}', values: 901+60x30}
+      - {series: 'millrace_queue_workers{group="slow"}', values: 2x30}
+      - {series: 'millrace_queue_visible_messages{group="busy"}', values: 5000x30}
+      - {series: 'millrace_queue_oldest_age_seconds{group="busy"}', values: 20x30}
+      - {series: 'millrace_queue_workers{group="busy"}', values: 2x30}
+      - {series: 'millrace_queue_visible_messages{group="postponed"}', values: 0x30}
+      - {series: 'millrace_queue_oldest_age_seconds{group="postponed"}', values: 901+60x30}
+      - {series: 'millrace_queue_workers{group="postponed"}', values: 2x30}
+      - {series: 'millrace_queue_visible_messages{group="abandoned"}', values: 5x30}
+      - {series: 'millrace_queue_oldest_age_seconds{group="abandoned"}', values: 901+60x30}
+      - {series: 'millrace_queue_workers{group="abandoned"}', values: 0x30}
+      - {series: 'millrace_queue_visible_messages{instance="a",group="failed"}', values: 4x30}
+      - {series: 'millrace_queue_oldest_age_seconds{instance="a",group="failed"}', values: 901+60x30}
+      - {series: 'millrace_queue_workers{instance="a",group="failed"}', values: 0x30}
+      - {series: 'millrace_queue_dead_letter_topic{instance="b",group="busy",topic="failed"}', values: 1x30}
+      - {series: 'millrace_queue_dead_letter_topic{instance="b",group="slow",topic="failed"}', values: 1x30}
+    alert_rule_test:
+      - {alertname: MillraceQueueFallingBehind, eval_time: 4m, exp_alerts: []}
+      - {alertname: MillraceQueueWithoutWorkers, eval_time: 9m, exp_alerts: []}
+      - {alertname: MillraceDeadLettersWaiting, eval_time: 14m, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum without (alertstate) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="MillraceQueueFallingBehind",severity="warning",group="slow"}', value: 1}
+          - {labels: '{alertname="MillraceQueueWithoutWorkers",severity="warning",group="abandoned"}', value: 1}
+          - {labels: '{alertname="MillraceDeadLettersWaiting",severity="warning",group="failed"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'millrace_queue_messages_total{group="expiring",outcome="lost"}', values: 0 1x30}
+      - {series: 'millrace_queue_messages_total{group="healthy",outcome="lost"}', values: 7x30}
+      - {series: 'millrace_queue_messages_total{group="healthy",outcome="retried"}', values: 0+1x30}
+    alert_rule_test: [{alertname: MillraceQueueLosingMessages, eval_time: 1m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: sum without (alertstate) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="MillraceQueueLosingMessages",severity="warning",group="expiring"}', value: 1}
+
   - interval: 1m
     input_series:
       - {series: 'millrace_routes_failing{job="millrace"}', values: 2x30}

@@ -97,15 +97,65 @@ groups:
           summary: "A transaction on {{ $labels.instance }} has blocked committed reads for over 5 minutes."
           description: Find it with 'millrace transaction list --open'. End it with 'millrace transaction abort'.
 
+      # A dead-letter queue has no workers and old messages by design, so these two alerts leave it out.
+      - alert: MillraceQueueFallingBehind
+        expr: >
+          max by (job, namespace, service, group)
+          (millrace_queue_oldest_age_seconds > 900
+          and millrace_queue_visible_messages > 0 and millrace_queue_workers > 0)
+          unless on (job, namespace, service, group)
+          label_replace(max without (group) (millrace_queue_dead_letter_topic), "group", "$1", "topic", "(.*)")
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The oldest message of queue {{ $labels.group }} has waited for {{ $value | humanizeDuration }}."
+          description: Run 'millrace queue describe'. Add workers, resume the queue, or fix the job that keeps failing.
+
+      - alert: MillraceQueueWithoutWorkers
+        expr: >
+          max by (job, namespace, service, group) (millrace_queue_visible_messages > 0 and millrace_queue_workers == 0)
+          unless on (job, namespace, service, group)
+          label_replace(max without (group) (millrace_queue_dead_letter_topic), "group", "$1", "topic", "(.*)")
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queue {{ $labels.group }} has {{ $value }} messages and no worker."
+          description: Start its workers. If it is no longer used, remove it with 'millrace queue delete'.
+
+      - alert: MillraceQueueLosingMessages
+        expr: sum by (job, namespace, service, group) (increase(millrace_queue_messages_total{outcome="lost"}[15m])) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Messages of queue {{ $labels.group }} have expired or were deleted before they were finished."
+          description: Add workers, or raise the topic's retention.ms. In SQS, that is the MessageRetentionPeriod.
+
+      # The second part covers the queues that have no series of their own, or are newer than the last scrape.
       - alert: MillraceDeadLetters
         expr: >
+          max by (job, namespace, service, group) (millrace_queue_dead_letters_total)
+          - min by (job, namespace, service, group) (min_over_time(millrace_queue_dead_letters_total[15m])) > 0
+          or on (job, namespace, service)
           sum by (job, namespace, service)
           (increase(millrace_share_messages_total{outcome="dead_lettered"}[15m])) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Share groups have written dead letters in the last 15 minutes."
+          summary: >-
+            {{ with $labels.group }}Queue {{ . }}{{ else }}A queue{{ end }}
+            has written dead letters in the last 15 minutes.
           description: Read the reasons with 'millrace dlq list', fix the cause, and run 'millrace dlq redrive'.
+
+      - alert: MillraceDeadLettersWaiting
+        expr: >
+          max by (job, namespace, service, group) (millrace_queue_visible_messages) > 0
+          and on (job, namespace, service, group)
+          label_replace(max without (group) (millrace_queue_dead_letter_topic), "group", "$1", "topic", "(.*)")
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The dead-letter queue {{ $labels.group }} holds {{ $value }} messages."
+          description: Run 'millrace dlq list' for its source queue. Then redrive or purge the dead letters.
 
       - alert: MillraceRouteFailing
         expr: max by (job, namespace, service) (millrace_routes_failing) > 0

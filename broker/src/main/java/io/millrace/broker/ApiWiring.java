@@ -2,8 +2,10 @@ package io.millrace.broker;
 
 import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.common.dispatch.ClientDispatchers;
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.group.GroupLagCache;
+import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.CapacityRegistry;
 import io.millrace.node.capacity.CapacityUsage;
@@ -17,6 +19,7 @@ import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.protocol.Version;
 import io.millrace.raft.transport.PeerMessaging;
 import io.millrace.requests.Apis;
+import io.millrace.requests.backlog.BacklogReader;
 import io.millrace.requests.health.ClockMonitor;
 import io.millrace.requests.health.CopierReports;
 import io.millrace.requests.health.FileDescriptors;
@@ -32,6 +35,7 @@ import io.millrace.requests.health.TieringHealth;
 import io.millrace.requests.inspection.BrokerDetailsExchange;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.metrics.BrokerGauges;
+import io.millrace.requests.metrics.QueueProbe;
 import io.millrace.requests.metrics.StatusExchange;
 import io.millrace.requests.recovery.LogSurveyor;
 import io.millrace.requests.request.AccessControl;
@@ -40,6 +44,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -59,6 +64,8 @@ final class ApiWiring {
     private final NodeWiring node;
     private final CoordinatorWiring coordinators;
     private final GroupLagCache lags;
+    private final Executor executor;
+    private final BacklogReader backlogs;
 
     ApiWiring(ActorContext<?> context, ProcessResources resources, NodeWiring node, CoordinatorWiring coordinators) {
         this.context = context;
@@ -68,11 +75,15 @@ final class ApiWiring {
         this.coordinators = coordinators;
         this.lags =
                 GroupLagCache.of(coordinators.groups.as(Owner.NONE), node::isLedLocally, NodeWiring::monotonicMillis);
+        this.executor = ClientDispatchers.requests(context.getSystem());
+        this.backlogs =
+                new BacklogReader(node.topics::metadata, coordinators.reader, coordinators.schedulers, executor);
         OverloadHealth overload = new OverloadHealth(settings.brokerId());
         this.health = startHealthChecks(overload);
-        this.apis = Apis.create(node.liveSettings, newBackend(), ClientDispatchers.requests(context.getSystem()));
+        this.apis = Apis.create(node.liveSettings, newBackend(), executor);
         resources.metrics.requests().registerAuthenticationFailures(ClusterAuthenticator.MECHANISMS);
         registerGauges();
+        registerQueueMetrics();
         registerCapacities();
         OverloadMonitoring.register(overload, resources, apis.responseMemory());
     }
@@ -94,7 +105,7 @@ final class ApiWiring {
                 node.quotas,
                 resources.metrics.capacities(),
                 node.metadata::current,
-                resources.metrics::scrape,
+                () -> resources.metrics.sampleAndScrape(Tenant.current().on(executor)),
                 resources.dataDirectory::clusterId,
                 node.topics,
                 node.gateway,
@@ -108,6 +119,7 @@ final class ApiWiring {
                 new LeaderTransferClient(context.getSystem(), node.controller),
                 node.producerIds,
                 coordinators.schedulers,
+                backlogs,
                 coordinators.groups,
                 coordinators.transactions,
                 coordinators.schemas,
@@ -134,6 +146,17 @@ final class ApiWiring {
                 responseMemory,
                 node.clocks::latestMillis,
                 resources.metrics.requests()::recordError);
+    }
+
+    private void registerQueueMetrics() {
+        var gateway = node.gateway.as(Owner.NONE).withoutMetrics();
+        resources.metrics.registerQueues(new QueueProbe(
+                node.metadata::current,
+                coordinators.shares,
+                new ShareCoordinatorClient(node.metadata::current, gateway, node.controllerClient),
+                backlogs,
+                gateway::nowMillis,
+                executor));
     }
 
     /** Throws {@code BROKER_NOT_READY} while the users and ACL rules may be out of date. */

@@ -5,12 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.protocol.v1.AlterQuotaRequest;
+import io.millrace.protocol.v1.AlterShareGroupRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.PartitionCommit;
+import io.millrace.protocol.v1.QueueServiceGrpc;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.requests.metrics.PrometheusText;
 import io.millrace.requests.metrics.PrometheusText.Family;
@@ -189,6 +191,14 @@ class MetricsTest extends SingleBrokerTestBase {
                         .build());
         String lag = "millrace_group_lag_records{group=\"lagging\",topic=\"" + topic + "\"} 1.0";
         Await.until("the lag is sampled", () -> broker.http("/metrics").body().contains(lag));
+
+        var unusedSettings = QueueServiceGrpc.newBlockingStub(broker.channel())
+                .alterShareGroup(AlterShareGroupRequest.newBuilder()
+                        .setGroup("queue")
+                        .putSettings("dead.letter.topic", "failed")
+                        .build());
+        String target = "millrace_queue_dead_letter_topic{group=\"queue\",topic=\"failed\"} 1.0";
+        Await.until("the queue is sampled", () -> broker.http("/metrics").body().contains(target));
 
         admin.alterTopic(AlterTopicRequest.newBuilder()
                 .setName(topic)

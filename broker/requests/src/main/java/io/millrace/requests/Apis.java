@@ -38,6 +38,7 @@ import io.millrace.requests.admin.HoldingReaders;
 import io.millrace.requests.admin.RecordDeletion;
 import io.millrace.requests.admin.StalledWriteApi;
 import io.millrace.requests.admin.StopCheckApi;
+import io.millrace.requests.backlog.BacklogReader;
 import io.millrace.requests.consume.ConsumeApi;
 import io.millrace.requests.fetch.FetchApi;
 import io.millrace.requests.fetch.LeaderReadApi;
@@ -82,6 +83,7 @@ import io.millrace.requests.standby.StateCopyApi;
 import io.millrace.requests.trace.TraceApi;
 import io.millrace.requests.transaction.TransactionApi;
 import java.util.Optional;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.IntPredicate;
@@ -144,7 +146,7 @@ public record Apis(
             Quotas quotas,
             CapacityRegistry capacities,
             Supplier<ClusterMetadata> metadata,
-            Supplier<String> metrics,
+            Supplier<CompletionStage<String>> metrics,
             Supplier<Optional<String>> clusterId,
             TopicLookup topics,
             PartitionGateway gateway,
@@ -158,6 +160,7 @@ public record Apis(
             LeaderTransferClient leaderTransfers,
             ProducerIdManager producerIds,
             SchedulerClient schedulers,
+            BacklogReader backlogs,
             PerOwner<GroupCoordinatorClient> groups,
             PerOwner<TransactionCoordinatorClient> transactions,
             SchemaCoordinatorClient schemas,
@@ -315,7 +318,7 @@ public record Apis(
                         schemaValidator),
                 backend.schedulers(),
                 timeouts);
-        QueueApis queues = QueueApis.create(shares, groups, scheduler);
+        QueueApis queues = QueueApis.create(shares, groups, scheduler, backend.backlogs());
         RouteApi routes = new RouteApi(
                 access,
                 backend.topics(),

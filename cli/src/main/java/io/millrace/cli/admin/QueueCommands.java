@@ -13,25 +13,30 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.OffsetReset;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
-import io.millrace.client.queue.QueueAdmin;
 import io.millrace.client.queue.ShareGroupListing;
 import io.millrace.client.queue.ShareGroupTotals;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.v1.AlterShareGroupRequest;
 import io.millrace.protocol.v1.DescribeShareGroupRequest;
 import io.millrace.protocol.v1.ExpressionFailures;
 import io.millrace.protocol.v1.FairnessKeyBacklog;
+import io.millrace.protocol.v1.MessageCounts;
 import io.millrace.protocol.v1.PriorityBacklog;
+import io.millrace.protocol.v1.PurgeShareGroupRequest;
 import io.millrace.protocol.v1.QueueServiceGrpc;
 import io.millrace.protocol.v1.ShareGroupDescription;
 import io.millrace.protocol.v1.ShareGroupMember;
 import io.millrace.protocol.v1.ShareGroupPartition;
+import io.millrace.protocol.v1.ShareGroupTopic;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -69,7 +74,16 @@ public final class QueueCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            Table table = new Table("GROUP", "MEMBERS", "PAUSED", "BACKLOG", "OLDEST", "DEAD-LETTERED");
+            Table table = new Table(
+                    "GROUP",
+                    "MEMBERS",
+                    "PAUSED",
+                    "BACKLOG",
+                    "OLDEST",
+                    "DEAD-LETTERED",
+                    "VISIBLE",
+                    "IN-FLIGHT",
+                    "DELAYED");
             List<JsonObject> objects = new ArrayList<>();
             for (ShareGroupListing group : client.queueAdmin().listGroups()) {
                 Optional<ShareGroupTotals> totals = totalsOf(client, group.name());
@@ -77,9 +91,12 @@ public final class QueueCommands extends CommandGroup {
                         group.name(),
                         group.members(),
                         group.pausedByOperator() ? "operator" : group.paused() ? "breaker" : "false",
-                        totals.<Object>map(ShareGroupTotals::backlog).orElse("?"),
+                        count(totals, ShareGroupTotals::backlog),
                         totals.map(ListAll::oldest).orElse("?"),
-                        totals.<Object>map(ShareGroupTotals::deadLettered).orElse("?"));
+                        totals.<Object>map(ShareGroupTotals::deadLettered).orElse("?"),
+                        count(totals, ShareGroupTotals::visible),
+                        totals.<Object>map(ShareGroupTotals::inFlight).orElse("?"),
+                        count(totals, ShareGroupTotals::delayed));
                 objects.add(JsonObject.of("group", group.name())
                         .with("members", group.members())
                         .with("paused", group.paused())
@@ -101,25 +118,39 @@ public final class QueueCommands extends CommandGroup {
             }
         }
 
+        private static Object count(Optional<ShareGroupTotals> totals, ToLongFunction<ShareGroupTotals> count) {
+            return totals.<Object>map(
+                            it -> it.countsAreLowerBounds() ? ">=" + count.applyAsLong(it) : count.applyAsLong(it))
+                    .orElse("?");
+        }
+
         private static JsonObject toJson(ShareGroupTotals totals) {
             return JsonObject.of("backlog", totals.backlog())
                     .with(
                             "oldestAgeMillis",
                             totals.oldestAge().map(Duration::toMillis).orElse(null))
                     .with("oldestAgeIsLowerBound", totals.oldestAgeIsLowerBound())
-                    .with("deadLettered", totals.deadLettered());
+                    .with("deadLettered", totals.deadLettered())
+                    .with("visible", totals.visible())
+                    .with("inFlight", totals.inFlight())
+                    .with("delayed", totals.delayed())
+                    .with("countsAreLowerBounds", totals.countsAreLowerBounds());
         }
 
         private static String oldest(ShareGroupTotals totals) {
-            Optional<String> age = totals.oldestAge().map(ClusterStatus::age);
-            return totals.oldestAgeIsLowerBound() ? age.map(">="::concat).orElse("?") : age.orElse("-");
+            return age(totals.oldestAge(), totals.oldestAgeIsLowerBound());
         }
+    }
+
+    private static String age(Optional<Duration> oldest, boolean isLowerBound) {
+        Optional<String> age = oldest.map(ClusterStatus::age);
+        return isLowerBound ? age.map(">="::concat).orElse("?") : age.orElse("-");
     }
 
     @Command(
             name = "describe",
             mixinStandardHelpOptions = true,
-            description = "Show the progress, members and settings of a share group.")
+            description = "Show the messages, workers and settings of a share group.")
     static final class Describe extends ClientCommand {
         @Parameters(paramLabel = "GROUP", description = "Share group.")
         private String name = "";
@@ -135,7 +166,7 @@ public final class QueueCommands extends CommandGroup {
         protected void run(MillraceClient client) {
             var request = DescribeShareGroupRequest.newBuilder()
                     .setGroup(name)
-                    .setIncludeOldestAge(json)
+                    .setIncludeOldestAge(true)
                     .build();
             ShareGroupDescription group = client.call(QueueServiceGrpc.getDescribeShareGroupMethod(), request);
             console.print(json ? Json.line(group) : text(group));
@@ -143,7 +174,12 @@ public final class QueueCommands extends CommandGroup {
 
         static String text(ShareGroupDescription group) {
             Table partitions = new Table("PARTITION", "START", "BACKLOG", "LEASED", "DELAYED", "DEAD-LETTERED", "LOST");
-            for (ShareGroupPartition progress : group.getPartitionsList()) {
+            List<ShareGroupPartition> all = Stream.of(group.getPartitionsList(), group.getUnreadPartitionsList())
+                    .flatMap(List::stream)
+                    .sorted(Comparator.comparing(ShareGroupPartition::getTopic)
+                            .thenComparingInt(ShareGroupPartition::getPartition))
+                    .toList();
+            for (ShareGroupPartition progress : all) {
                 partitions.row(
                         Text.partition(progress.getTopic(), progress.getPartition()),
                         progress.getStartOffset(),
@@ -156,7 +192,7 @@ public final class QueueCommands extends CommandGroup {
             Table members = new Table("MEMBER", "LEASED", "TOPICS", "CLIENT", "HOST");
             for (ShareGroupMember member : group.getMembersList()) {
                 members.row(
-                        member.getMemberId(),
+                        member.getPolls() ? member.getMemberId() + " (polls)" : member.getMemberId(),
                         member.getLeased(),
                         String.join(",", member.getTopicsList()),
                         member.getClientId(),
@@ -169,10 +205,39 @@ public final class QueueCommands extends CommandGroup {
                     + (group.getMemoryFull()
                             ? "Its memory is full, so messages may wait behind others. See millrace cluster status.\n\n"
                             : "")
-                    + (group.getPartitionsList().isEmpty() ? "" : partitions + "\n") + expressionFailures(group)
+                    + topics(group) + (all.isEmpty() ? "" : partitions + "\n") + expressionFailures(group)
                     + backlogs(group)
                     + (group.getMembersList().isEmpty() ? "" : members + "\n")
                     + settingsTable(group.getSettingsMap());
+        }
+
+        private static String topics(ShareGroupDescription group) {
+            if (group.getTopicsList().isEmpty()) {
+                return "";
+            }
+            Table topics = new Table("TOPIC", "VISIBLE", "IN-FLIGHT", "DELAYED");
+            for (ShareGroupTopic topic : group.getTopicsList()) {
+                MessageCounts counts = topic.getCounts();
+                topics.row(topic.getTopic(), counts.getVisible(), counts.getInFlight(), counts.getDelayed());
+            }
+            StringBuilder text = new StringBuilder(topics.toString());
+            var oldest =
+                    Optional.of(Duration.ofMillis(group.getOldestAgeMillis())).filter(it -> group.hasOldestAgeMillis());
+            if (oldest.isPresent() || group.getOldestAgeIsLowerBound()) {
+                text.append("Oldest message: " + age(oldest, group.getOldestAgeIsLowerBound()) + "\n");
+            }
+            if (group.getCounts().getBlocked() > 0) {
+                text.append("Visible, but behind an earlier message with the same key: "
+                        + group.getCounts().getBlocked() + "\n");
+            }
+            if (group.getCounts().getScheduled() > 0) {
+                text.append("Delayed, but still in the scheduler and in no partition: "
+                        + group.getCounts().getScheduled() + "\n");
+            }
+            if (group.getCountsAreLowerBounds()) {
+                text.append("A partition or the scheduler is unavailable, so the counts may be too low.\n");
+            }
+            return text + "\n";
         }
 
         private static String pause(ShareGroupDescription group) {
@@ -257,6 +322,12 @@ public final class QueueCommands extends CommandGroup {
         @Option(names = "--reset", paramLabel = "NAME", description = "Reset a setting to its default. Repeatable.")
         private List<String> reset = new ArrayList<>();
 
+        @Option(
+                names = "--topic",
+                paramLabel = "TOPIC",
+                description = "Add a topic, so that its backlog is shown before the first worker starts. Repeatable.")
+        private List<String> topics = new ArrayList<>();
+
         @Option(names = "--create", description = "Create the group if it does not exist.")
         private boolean create;
 
@@ -266,12 +337,16 @@ public final class QueueCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            QueueAdmin admin = client.queueAdmin();
-            if (create) {
-                console.print(settingsTable(admin.alterGroup(name, changes, reset)));
-            } else {
-                withExistingGroup(() -> console.print(settingsTable(admin.alterExistingGroup(name, changes, reset))));
-            }
+            var request = AlterShareGroupRequest.newBuilder()
+                    .setGroup(name)
+                    .setMustExist(!create)
+                    .putAllSettings(changes)
+                    .addAllReset(reset)
+                    .addAllTopics(topics)
+                    .build();
+            withExistingGroup(
+                    () -> console.print(settingsTable(client.call(QueueServiceGrpc.getAlterShareGroupMethod(), request)
+                            .getSettingsMap())));
         }
     }
 
@@ -316,7 +391,8 @@ public final class QueueCommands extends CommandGroup {
     @Command(
             name = "purge",
             mixinStandardHelpOptions = true,
-            description = "Discard all waiting and leased messages of a share group in a topic. Consumers may run.")
+            description = "Discard all waiting and leased messages of a share group in a topic. Consumers may run.",
+            footer = {"", "A topic with retention.share.groups, such as an SQS queue, then deletes their records."})
     static final class Purge extends ClientCommand {
         @Parameters(paramLabel = "GROUP", description = "Share group.")
         private String name = "";
@@ -335,8 +411,15 @@ public final class QueueCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            client.queueAdmin().purgeGroup(name, topic, cancelDelayed);
-            console.print("Purged the messages of " + topic + " in share group " + name + "\n");
+            var request = PurgeShareGroupRequest.newBuilder()
+                    .setGroup(name)
+                    .setTopic(topic)
+                    .setCancelDelayed(cancelDelayed);
+            var purged = client.call(QueueServiceGrpc.getPurgeShareGroupMethod(), request.build());
+            console.print("Purged the messages of " + topic + " in share group " + name + "\n"
+                    + (purged.getDeletesFinishedRecords()
+                            ? "The topic deletes their records within two minutes, unless another reader needs them.\n"
+                            : "Their records stay in the topic.\n"));
         }
     }
 

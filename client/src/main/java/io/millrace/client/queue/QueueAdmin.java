@@ -32,10 +32,20 @@ public interface QueueAdmin {
      * Measures how far a share group is behind.
      *
      * @param group the group's name
-     * @return its backlog, the age of its oldest message and its number of dead letters
+     * @return its backlog, its visible, in-flight and delayed messages, the age of the oldest, and its dead letters
      * @throws MillraceException UNKNOWN_GROUP
      */
     ShareGroupTotals groupTotals(String group);
+
+    /**
+     * Gives a share group topics as if a consumer subscribed to them now, and creates the group if it does not exist.
+     * Their backlog is then reported before the first worker starts. Set {@code auto.offset.reset} first.
+     *
+     * @param group the group's name
+     * @param topics the names of at most 100 topics
+     * @throws MillraceException UNKNOWN_TOPIC, or POLICY_VIOLATION below feature level 7
+     */
+    void addTopics(String group, Collection<String> topics);
 
     /**
      * Changes settings of a share group; see {@link #alterGroup(String, Map, Collection)}.
@@ -93,7 +103,8 @@ public interface QueueAdmin {
 
     /**
      * Finishes all of a group's current messages of a topic without delivering them. The group may have consumers.
-     * Their leases in this topic end, so their settlements fail with LEASE_EXPIRED. The records stay in the topic.
+     * Their leases in this topic end, so their settlements fail with LEASE_EXPIRED. The records stay in the topic,
+     * unless it {@linkplain ShareGroupTotals.TopicCounts#deletesFinishedRecords deletes finished records}.
      *
      * @param group the group's name
      * @param topic the topic's name

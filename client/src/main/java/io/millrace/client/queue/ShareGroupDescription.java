@@ -12,8 +12,9 @@ import java.util.Map;
  * @param settings all settings, including defaults, ordered by name
  * @param paused whether an operator or the circuit breaker has paused deliveries
  * @param coordinator the id of the broker that coordinates the group
- * @param members the consumers
- * @param partitions the progress in each partition that the caller may describe
+ * @param members the workers, including those that poll, such as SQS clients
+ * @param partitions the progress in each partition in which the group has a position, and that the caller may describe.
+ *     {@link QueueAdmin#groupTotals} also counts the others.
  * @param levels the priority levels that have a backlog, highest first; empty without the setting {@code priority}, or
  *     if the caller may not describe all topics of the group
  * @param largestKeys the ten fairness keys with the largest backlogs, largest first; empty without the setting
@@ -94,7 +95,7 @@ public record ShareGroupDescription(
      * @param startOffset the offset before which all messages are finished
      * @param backlog the number of offsets that are not finished
      * @param leased the number of messages that consumers hold
-     * @param delayed the number of messages that wait for a retry
+     * @param delayed the number of messages that wait for a retry, or are in the delay of a FIFO queue
      * @param deadLettered the number of dead letters written so far
      * @param lost the number of offsets that were deleted from the topic before they were finished
      */

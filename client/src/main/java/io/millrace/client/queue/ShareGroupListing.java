@@ -4,7 +4,7 @@ package io.millrace.client.queue;
  * A share group in a listing. Immutable.
  *
  * @param name the group's name
- * @param members the number of consumers
+ * @param members the number of workers, including those that poll
  * @param paused whether an operator or the circuit breaker has paused deliveries
  * @param pausedByOperator whether the setting {@code paused} is on
  */

@@ -323,7 +323,7 @@ class WorkQueueTest {
 
         cli("queue delete b");
         assertThat(cli("queue list"))
-                .containsPattern("\na +0 +false +1 +\\d+ ?s +1\n")
+                .containsPattern("\na +0 +false +1 +\\d+ ?s +1 +1 +0 +0\n")
                 .doesNotContain("\nb ");
     }
 
@@ -338,11 +338,14 @@ class WorkQueueTest {
             client.scheduler()
                     .schedule(ProducerRecord.of("incident", Bytes.utf8("later")), Duration.ofHours(1))
                     .join();
-            assertThat(cli("queue describe incident")).contains("paused by an operator");
+            assertThat(cli("queue describe incident"))
+                    .contains("paused by an operator", "in the scheduler and in no partition: 1")
+                    .containsPattern("VISIBLE +IN-FLIGHT +DELAYED\nincident +\\d +\\d +1\n");
             assertThat(cli("queue list")).containsPattern("incident +1 +operator +2 ");
             assertThat(cli("message trace incident -p 0 --offset 1")).contains("An operator has paused");
 
-            cli("queue purge incident --topic incident --cancel-delayed");
+            assertThat(cli("queue purge incident --topic incident --cancel-delayed"))
+                    .contains("stay in the topic");
             cli("queue resume incident");
 
             assertThat(cli("scheduled list incident")).doesNotContain("incident:");
@@ -358,6 +361,21 @@ class WorkQueueTest {
         admin.purgeGroup("stale", "stale", false);
         send("stale", "k", "new");
         assertThat(cli("queue consume stale -n 1 -g stale")).isEqualTo("new\n");
+    }
+
+    @Test
+    void queueThatNoWorkerHasReadShowsItsBacklog() {
+        cli("topic create unread --partitions 1 --config retention.share.groups=idle");
+        cli("topic create added");
+        send("unread", "k", "a");
+        send("added", "k", "b");
+        cli("queue configure idle --create --topic added");
+
+        assertThat(cli("queue list")).containsPattern("\nidle +0 +false +2 +\\d+ ?s +0 +2 +0 +0\n");
+        assertThat(cli("queue describe idle")).contains("Oldest message: ").containsPattern("\nunread-0 +0 +1 ");
+        assertThat(cli("queue purge idle --topic unread")).contains("deletes their records");
+        admin.addTopics("second", List.of("added"));
+        assertThat(admin.groupTotals("second").visible()).isOne();
     }
 
     @Test

@@ -91,6 +91,11 @@ public final class ShareCoordinator
         return loaded.stream().map(ShareStateMachine::load).mapToInt(figure).sum();
     }
 
+    /** Returns the names of the groups that this broker coordinates. */
+    public Stream<String> groupNames() {
+        return loaded.stream().flatMap(ShareStateMachine::groupNames);
+    }
+
     /** Returns the names of this broker's groups that have reached their limit on memory. */
     public Stream<String> fullGroups() {
         return loaded.stream().flatMap(machine -> machine.load().fullGroups().stream());

@@ -112,7 +112,7 @@ public final class InspectionApi {
             HealthService health,
             StatusExchange statuses,
             BrokerDetailsExchange brokerDetails,
-            Supplier<String> metrics,
+            Supplier<CompletionStage<String>> metrics,
             LiveSettings settings) {}
 
     public InspectionApi(AccessControl access, AdminApi admin, Sources sources) {
@@ -125,12 +125,13 @@ public final class InspectionApi {
      * Returns this broker's metrics in the Prometheus text format, without those of resources that the caller may not
      * describe.
      */
-    public String metrics(RequestContext context) {
+    public CompletionStage<String> metrics(RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        String all = sources.metrics().get();
-        return access.authorizer().isSuperUser(context.principal())
-                ? all
-                : MetricsFilter.apply(all, resource -> access.allows(context, Operation.DESCRIBE, resource));
+        return sources.metrics()
+                .get()
+                .thenApply(all -> access.authorizer().isSuperUser(context.principal())
+                        ? all
+                        : MetricsFilter.apply(all, resource -> access.allows(context, Operation.DESCRIBE, resource)));
     }
 
     /** Runs a health check of this broker. The report names only the topics that the caller may describe. */

@@ -33,6 +33,9 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
@@ -42,6 +45,9 @@ import org.jspecify.annotations.Nullable;
 /** All metrics of one broker. Thread-safe. */
 public final class BrokerMetrics implements AutoCloseable {
     private static final long NANOS_PER_MILLI = 1_000_000;
+
+    /** How long a scrape waits for new samples of the queues. It then reports the previous ones. */
+    private static final long SAMPLE_WAIT_MILLIS = 1_000;
 
     private final PrometheusMeterRegistry registry = newRegistry();
     private final JvmGcMetrics gc = new JvmGcMetrics();
@@ -58,6 +64,8 @@ public final class BrokerMetrics implements AutoCloseable {
     private volatile LongSupplier droppedLines = () -> 0;
     private volatile Runnable refreshStalls = () -> {};
     private volatile @Nullable BrokerGauges gauges;
+    private final QueueMeters queueMeters = new QueueMeters(registry);
+    private volatile @Nullable QueueSampler queues;
 
     /**
      * Creates the metrics.
@@ -110,6 +118,11 @@ public final class BrokerMetrics implements AutoCloseable {
 
     public ShareMeters shares() {
         return new ShareMeters(registry);
+    }
+
+    /** Registers the series of each share group that this broker coordinates. */
+    public void registerQueues(QueueProbe probe) {
+        queues = new QueueSampler(probe, topics.topicsMax(), probe.nowMillis());
     }
 
     public TransactionMeters transactions() {
@@ -225,6 +238,14 @@ public final class BrokerMetrics implements AutoCloseable {
         topics.retain(names);
     }
 
+    /** Samples the queues, and then calls {@link #scrape} on the executor. */
+    public CompletionStage<String> sampleAndScrape(Executor executor) {
+        QueueSampler sampler = queues;
+        CompletableFuture<Void> sampled = sampler == null ? CompletableFuture.completedFuture(null) : sampler.refresh();
+        return sampled.completeOnTimeout(null, SAMPLE_WAIT_MILLIS, TimeUnit.MILLISECONDS)
+                .thenApplyAsync(done -> scrape(), executor);
+    }
+
     /** Returns all metrics in the Prometheus text format, version 0.0.4. */
     public String scrape() {
         // A refresh removes each series and adds it again. A concurrent scrape would miss it, or fail on seeing it
@@ -233,6 +254,10 @@ public final class BrokerMetrics implements AutoCloseable {
             BrokerGauges current = gauges;
             if (current != null) {
                 current.refresh();
+            }
+            QueueSampler sampler = queues;
+            if (sampler != null) {
+                queueMeters.update(sampler.report());
             }
             refreshStalls.run();
             capacityMeters.refresh(capacities.fullest());

@@ -99,7 +99,10 @@ public final class KafkaShareAdminApi {
                                         summary.getMember().getMemberId(),
                                         new ShareApi.KafkaClient(summary.getHost(), summary.getRack()));
                             }
-                            return admin.describe(name, group, caller)
+                            return admin.describe(
+                                            name,
+                                            group.toBuilder().clearPollers().build(),
+                                            caller)
                                     .thenApply(found -> new FoundGroup(found, clients));
                         },
                         backend.executor());

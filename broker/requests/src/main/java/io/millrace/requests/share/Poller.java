@@ -7,6 +7,7 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.lease.LeaseManager;
+import io.millrace.coordinator.share.protocol.PollOrigin;
 import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.errors.ApiException;
 import io.millrace.errors.RequestError;
@@ -22,6 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
@@ -57,6 +59,8 @@ final class Poller {
     private final RequestContext caller;
     private final ResponseMemoryPool.Reservation memory;
     private final Executor executor;
+    private final String host;
+    private final PollOrigin origin;
     private final long untilMillis;
     private final CompletableFuture<PollResult> result = new CompletableFuture<>();
 
@@ -77,6 +81,8 @@ final class Poller {
         this.isCancelled = isCancelled;
         this.caller = caller;
         this.memory = memory;
+        this.host = caller.host();
+        this.origin = PollOrigin.of(host, caller.connection().remoteAddress().getPort());
         this.executor = Tenant.current().on(backend.executor());
         long waitMillis = caller.timeoutMillis().isPresent()
                 ? Math.min(request.waitMillis(), backend.timeouts().timeoutMillis(caller))
@@ -107,7 +113,9 @@ final class Poller {
                 ? Math.max(0, Math.min(remainingMillis(), LeaseManager.WAIT_MILLIS_MAX))
                 : LeaseManager.WAIT_MILLIS_MAX;
         long earlyUntilMillis = backend.nowMillis().getAsLong() + waitMillis / 2;
-        var limits = new AcquireLimits(List.of(), request.messagesMax(), request.bytesMax(), waitMillis, false);
+        long requestId = origin.requestId(ThreadLocalRandom.current().nextInt());
+        var limits = new AcquireLimits(
+                List.of(), request.messagesMax(), request.bytesMax(), waitMillis, false, requestId, List.of());
         UnsentLeases unsent = shares.unsentLeases(member, limits.requestId(), caller);
         var _ = CompletableFuture.completedFuture(member)
                 .thenCompose(it -> send(it, limits, endOffsets))
@@ -128,6 +136,8 @@ final class Poller {
         var poll = ShareCommand.Poll.newBuilder()
                 .setTopic(ShareConversions.toSubscribed(topic))
                 .setRunAs(CommonMessages.encode(backend.access().runAs(caller)))
+                .setHost(host)
+                .setClientId(caller.grpcClientId())
                 .putAllNewGroupSettings(request.newGroupSettings())
                 .putAllEndOffsets(endOffsets);
         request.leaseMillis().ifPresent(poll::setLeaseMillis);

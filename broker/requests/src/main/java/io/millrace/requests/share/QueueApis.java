@@ -1,5 +1,6 @@
 package io.millrace.requests.share;
 
+import io.millrace.requests.backlog.BacklogReader;
 import io.millrace.requests.group.GroupApi;
 import io.millrace.requests.scheduler.SchedulerApi;
 import java.util.concurrent.Executor;
@@ -17,12 +18,13 @@ public record QueueApis(
         DeadLetterApi deadLetters,
         ShareBackupApi backups,
         Executor executor) {
-    public static QueueApis create(ShareBackend backend, GroupApi groups, SchedulerApi scheduler) {
+    public static QueueApis create(
+            ShareBackend backend, GroupApi groups, SchedulerApi scheduler, BacklogReader backlogs) {
         ShareApi shares = new ShareApi(backend, new LeaseDrain());
         return new QueueApis(
                 shares,
                 new ReceiveApi(shares),
-                new ShareAdminApi(backend),
+                new ShareAdminApi(backend, backlogs),
                 new ShareOffsetsApi(backend, groups, scheduler),
                 new DeadLetterApi(backend),
                 new ShareBackupApi(backend),

@@ -1,9 +1,11 @@
 package io.millrace.requests.share;
 
 import static io.millrace.coordinator.share.protocol.ShareMessages.command;
+import static io.millrace.requests.group.GroupRequestValidator.check;
 import static io.millrace.requests.group.GroupRequestValidator.checkName;
 
 import io.millrace.common.dispatch.Tenant;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.coordinator.filter.RecordFilter;
@@ -12,11 +14,9 @@ import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.share.protocol.ShareSettings;
-import io.millrace.coordinator.transfer.PartitionReader;
 import io.millrace.errors.RequestError;
 import io.millrace.errors.SecurityError;
 import io.millrace.node.security.RunAs;
-import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.AlterShareGroupRequest;
@@ -27,16 +27,18 @@ import io.millrace.protocol.v1.DescribeShareGroupRequest;
 import io.millrace.protocol.v1.ListShareGroupsRequest;
 import io.millrace.protocol.v1.ListShareGroupsResponse;
 import io.millrace.protocol.v1.ShareGroupDescription;
-import io.millrace.protocol.v1.ShareGroupPartition;
+import io.millrace.protocol.v1.ShareGroupMember;
 import io.millrace.protocol.v1.ShareGroupSummary;
+import io.millrace.requests.backlog.BacklogReader;
+import io.millrace.requests.backlog.BacklogReader.Detail;
 import io.millrace.requests.request.AccessControl;
 import io.millrace.requests.request.RequestContext;
-import java.util.ArrayList;
 import java.util.Collections;
-import java.util.LinkedHashMap;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -51,14 +53,14 @@ import java.util.function.Predicate;
  * {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
  */
 public final class ShareAdminApi {
-
-    /** Enough to read past transaction markers. */
-    private static final int OLDEST_READ_BYTES = 4096;
+    private static final int ADDED_TOPICS_MAX = 100;
 
     private final ShareBackend backend;
     private final AccessControl access;
+    private final BacklogReader backlogs;
 
-    ShareAdminApi(ShareBackend backend) {
+    ShareAdminApi(ShareBackend backend, BacklogReader backlogs) {
+        this.backlogs = backlogs;
         this.backend = backend;
         this.access = backend.access();
     }
@@ -85,19 +87,52 @@ public final class ShareAdminApi {
     }
 
     /**
-     * Returns a group's settings, members and backlog, without the topics that the caller may not describe. Requires
+     * Returns a group's settings, workers and backlog, without the topics that the caller may not describe. Requires
      * {@code DESCRIBE} on the group. Fails with {@code UNKNOWN_GROUP}. An unavailable partition causes no error, but
      * its backlog may be too low. The backlog by level needs {@code DESCRIBE} on all topics of the group, and the
      * largest keys need {@code READ} on them.
      */
     public CompletionStage<ShareGroupDescription> describeShareGroup(
             DescribeShareGroupRequest request, RequestContext caller) {
-        backend.requireGroup(caller, Operation.DESCRIBE, request.getGroup());
+        String name = request.getGroup();
+        backend.requireGroup(caller, Operation.DESCRIBE, name);
+        Set<Detail> details = request.getIncludeOldestAge() ? EnumSet.allOf(Detail.class) : Set.of(Detail.SCHEDULED);
         return backend.coordinators(caller)
-                .describe(request.getGroup(), backend.deadline(caller))
-                .thenCompose(group -> withoutExpired(request.getGroup(), group, caller))
+                .describe(name, backend.deadline(caller))
+                .thenCompose(group -> withoutExpired(name, group, caller))
                 .thenComposeAsync(
-                        group -> describe(request.getGroup(), group, request.getIncludeOldestAge(), caller),
+                        group -> describe(name, group, visibleTopics(name, group, caller), details, caller),
+                        Tenant.current().on(backend.executor()));
+    }
+
+    /**
+     * Like {@link #describeShareGroup}, for a caller that needs only the settings and the partitions. The counts may
+     * include expired messages, and omit the scheduled ones.
+     */
+    public CompletionStage<ShareGroupDescription> describePositions(String name, RequestContext caller) {
+        backend.requireGroup(caller, Operation.DESCRIBE, name);
+        return backend.coordinators(caller)
+                .describe(name, backend.deadline(caller))
+                .thenComposeAsync(
+                        group -> describe(name, group, caller), Tenant.current().on(backend.executor()));
+    }
+
+    /**
+     * Like {@link #describeShareGroup}, but only for the topic with the group's name, whether or not the group reads
+     * it. A group that does not exist has no settings, and has finished nothing. Requires {@code DESCRIBE} on the
+     * topic. A caller without {@code DESCRIBE} on the group gets the same result as if the group did not exist.
+     */
+    public CompletionStage<ShareGroupDescription> describeQueue(
+            String name, Set<Detail> details, RequestContext caller) {
+        access.require(caller, Operation.DESCRIBE, Resource.topic(name));
+        List<TopicMetadata> topic = List.of(backend.topics().topic(name));
+        var absent = ShareReply.Described.getDefaultInstance();
+        CompletionStage<ShareReply.Described> found = access.allows(caller, Operation.DESCRIBE, Resource.group(name))
+                ? backend.coordinators(caller).describeOr(absent, name, backend.deadline(caller))
+                : CompletableFuture.completedFuture(absent);
+        return found.thenCompose(group -> withoutExpired(name, group, caller))
+                .thenComposeAsync(
+                        group -> describe(name, group, topic, details, caller),
                         Tenant.current().on(backend.executor()));
     }
 
@@ -115,18 +150,14 @@ public final class ShareAdminApi {
 
     private CompletionStage<ShareReply.Described> withoutExpired(
             String name, ShareReply.Described group, RequestContext caller) {
-        return backend.topics()
-                .metadata()
-                .topic(name)
-                .filter(queue -> group.hasExpiredBeforeMillis())
-                .map(queue -> ExpiredOffsets.skip(
-                        queue, group, backend.reader(caller), backend.coordinators(caller), backend.deadline(caller)))
-                .orElseGet(() -> CompletableFuture.completedFuture(group));
+        return backlogs.withoutExpired(
+                name, group, access.owner(caller), backend.coordinators(caller), backend.deadline(caller));
     }
 
     /**
      * Changes a group's settings and returns all of them. Creates the group if necessary. Requires
      * {@code ALTER_CONFIGS} on the group. With a {@code dead.letter.topic}, {@link #checkChange} requires more.
+     * Adding topics requires {@code READ} on them, and can fail with {@code UNKNOWN_TOPIC}.
      * Fails with {@code TOO_MANY_GROUPS}, {@code INVALID_REQUEST} for an unknown setting or an invalid value,
      * {@code POLICY_VIOLATION} if a value needs a higher feature level, or {@code UNKNOWN_GROUP} if the group must
      * exist.
@@ -152,12 +183,18 @@ public final class ShareAdminApi {
         String group = request.getGroup();
         ShareCommand.Builder command = command(group);
         command.getAlterBuilder().putAllOnlyIf(expected);
-        Map<String, ?> details = expected.isEmpty()
-                ? Map.of("settings", request.getSettingsMap(), "reset", request.getResetList())
-                : Map.of("settings", request.getSettingsMap(), "reset", request.getResetList(), "onlyIf", expected);
+        Map<String, Object> details =
+                new TreeMap<>(Map.of("settings", request.getSettingsMap(), "reset", request.getResetList()));
+        if (!expected.isEmpty()) {
+            details.put("onlyIf", expected);
+        }
+        if (request.getTopicsCount() > 0) {
+            details.put("topics", request.getTopicsList());
+        }
         return access.change(
                 caller, Operation.ALTER_CONFIGS, Resource.group(group), "alter-share-group", details, () -> {
                     checkName("group", group);
+                    command.getAlterBuilder().addAllTopics(topicsToAdd(request.getTopicsList(), caller));
                     return alter(
                                     command,
                                     request.getSettingsMap(),
@@ -168,6 +205,23 @@ public final class ShareAdminApi {
                                     .putAllSettings(new TreeMap<>(altered.getSettingsMap()))
                                     .build());
                 });
+    }
+
+    private List<ShareCommand.SubscribedTopic> topicsToAdd(List<String> names, RequestContext caller) {
+        if (names.isEmpty()) {
+            return List.of();
+        }
+        check(names.size() <= ADDED_TOPICS_MAX, "topics", "must have at most " + ADDED_TOPICS_MAX + " entries");
+        access.requireTopics(caller, Operation.READ, names.stream());
+        ShareApi.checkConsumable(names);
+        int featureLevel = backend.topics().metadata().featureLevel();
+        if (featureLevel < FeatureRange.RELEASE_5_LEVEL) {
+            throw ShareSettings.featureLevelTooLow("adding topics", FeatureRange.RELEASE_5_LEVEL, featureLevel);
+        }
+        return names.stream()
+                .map(name -> ShareConversions.toSubscribed(backend.topics().topic(name))
+                        .build())
+                .toList();
     }
 
     /** Changes the settings of a group on which the caller has {@code ALTER_CONFIGS}. */
@@ -289,11 +343,22 @@ public final class ShareAdminApi {
     }
 
     CompletionStage<ShareGroupDescription> describe(String name, ShareReply.Described group, RequestContext caller) {
-        return describe(name, group, /* withAge= */ false, caller);
+        return describe(name, group, visibleTopics(name, group, caller), Set.of(), caller);
+    }
+
+    private List<TopicMetadata> visibleTopics(String name, ShareReply.Described group, RequestContext caller) {
+        Predicate<String> isVisible = access.visibleTopics(caller);
+        return backlogs.topicsOf(name, group).stream()
+                .filter(topic -> isVisible.test(topic.name()))
+                .toList();
     }
 
     private CompletionStage<ShareGroupDescription> describe(
-            String name, ShareReply.Described group, boolean withAge, RequestContext caller) {
+            String name,
+            ShareReply.Described group,
+            List<TopicMetadata> topics,
+            Set<Detail> details,
+            RequestContext caller) {
         ShareSettings settings = ShareSettings.of(group.getSettingsMap());
         ShareGroupDescription.Builder description = ShareGroupDescription.newBuilder()
                 .setGroup(name)
@@ -316,38 +381,19 @@ public final class ShareAdminApi {
                                 failed.getSummary().toBuilder().setTopic(topic)));
             }
         }
-        for (ShareReply.MemberSummary member : group.getMembersList()) {
-            List<String> topics = member.getTopicIdsList().stream()
-                    .flatMap(id -> visibleName(id, caller).stream())
-                    .toList();
-            description.addMembers(member.getMember().toBuilder()
-                    .setClientHost(member.getHost().replace("/", ""))
-                    .addAllTopics(topics));
-        }
-        Map<ShareReply.PartitionProgress, CompletableFuture<ShareGroupPartition>> partitions = new LinkedHashMap<>();
-        boolean readCommitted = settings.readCommitted();
-        PartitionReader reader = backend.reader(caller).withIsolation(readCommitted);
-        for (ShareReply.PartitionProgress progress : group.getPartitionsList()) {
-            visibleName(progress.getPartition().getTopicId(), caller)
-                    .ifPresent(topic -> partitions.put(
-                            progress,
-                            withBacklog(topic, progress, readCommitted, reader).toCompletableFuture()));
-        }
-        return CompletableFuture.allOf(partitions.values().toArray(CompletableFuture<?>[]::new))
-                .thenComposeAsync(
-                        done -> {
-                            List<OldestMessage.Candidate> candidates = new ArrayList<>();
-                            partitions.forEach((progress, partition) -> {
-                                description.addPartitions(partition.join());
-                                description.setUnscanned(
-                                        description.getUnscanned() + unscanned(progress, partition.join()));
-                                if (withAge && partition.join().getBacklog() > 0) {
-                                    candidates.add(candidate(progress, partition.join(), reader));
-                                }
-                            });
-                            return OldestMessage.addAge(description, candidates, System.currentTimeMillis());
-                        },
-                        Tenant.current().on(backend.executor()));
+        group.getMembersList().forEach(member -> description.addMembers(describe(member, caller)));
+        group.getPollersList().forEach(poller -> description.addMembers(describe(poller, caller)));
+        return backlogs.read(name, group, topics, details, access.owner(caller))
+                .thenApply(
+                        backlog -> description.mergeFrom(backlog.description()).build());
+    }
+
+    private ShareGroupMember.Builder describe(ShareReply.MemberSummary member, RequestContext caller) {
+        return member.getMember().toBuilder()
+                .setClientHost(member.getHost().replace("/", ""))
+                .addAllTopics(member.getTopicIdsList().stream()
+                        .flatMap(id -> visibleName(id, caller).stream())
+                        .toList());
     }
 
     /** A topic that this broker does not know counts as denied, because the coordinator may have its messages. */
@@ -356,36 +402,6 @@ public final class ShareAdminApi {
                 .allMatch(id -> visibleName(id, caller)
                         .filter(topic -> access.allows(caller, operation, Resource.topic(topic)))
                         .isPresent());
-    }
-
-    private static long unscanned(ShareReply.PartitionProgress progress, ShareGroupPartition partition) {
-        return partition.getBacklog() - progress.getSummary().getBacklog();
-    }
-
-    private OldestMessage.Candidate candidate(
-            ShareReply.PartitionProgress progress, ShareGroupPartition partition, PartitionReader reader) {
-        PartitionKey key = CommonMessages.decode(progress.getPartition());
-        long start = partition.getStartOffset();
-        return new OldestMessage.Candidate(
-                progress.getScannedOffset() - start + unscanned(progress, partition),
-                () -> reader.read(key, start, 1, OLDEST_READ_BYTES, 0, OldestMessage::timestampOf));
-    }
-
-    /** If the partition is unavailable, the backlog counts only the messages that the coordinator has read. */
-    private CompletionStage<ShareGroupPartition> withBacklog(
-            String topic, ShareReply.PartitionProgress progress, boolean readCommitted, PartitionReader reader) {
-        return reader.offsets(CommonMessages.decode(progress.getPartition()))
-                .thenApply(log -> backend.topics()
-                        .metadata()
-                        .offsetGaps(topic, progress.getSummary().getPartition())
-                        .countOffsets(
-                                Math.max(log.logStartOffset(), progress.getScannedOffset()),
-                                readCommitted ? log.lastStableOffset() : log.highWatermark()))
-                .exceptionally(unavailable -> 0L)
-                .thenApply(unread -> progress.getSummary().toBuilder()
-                        .setTopic(topic)
-                        .setBacklog(progress.getSummary().getBacklog() + unread)
-                        .build());
     }
 
     private Optional<String> visibleName(long topicId, RequestContext caller) {

@@ -23,6 +23,7 @@ import io.millrace.protocol.v1.PurgeShareGroupRequest;
 import io.millrace.protocol.v1.PurgeShareGroupResponse;
 import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.protocol.v1.ResetOffsetsResponse;
+import io.millrace.requests.backlog.BacklogReader;
 import io.millrace.requests.group.GroupApi;
 import io.millrace.requests.request.RequestContext;
 import io.millrace.requests.scheduler.SchedulerApi;
@@ -128,6 +129,8 @@ public final class ShareOffsetsApi {
                 .change(caller, Operation.DELETE, Resource.group(group), "purge-share-group", details, () -> {
                     checkName("group", group);
                     ResettableTopic topic = resettableTopic(request.getTopic(), caller);
+                    boolean deletesRecords = BacklogReader.deletesFinishedRecords(
+                            backend.topics().topic(topic.name()));
                     // The delayed messages go first, or one could reach the topic between the two steps.
                     CompletionStage<?> cancelled = request.getCancelDelayed()
                             ? cancelDelayed(group, topic, caller)
@@ -137,7 +140,9 @@ public final class ShareOffsetsApi {
                             .thenCompose(ends -> backend.writer(caller)
                                     .send(command(group).setPurge(ends), backend.deadline(caller))
                                     .thenCompose(purged -> forgetIds(group, ends.build(), caller)))
-                            .thenApply(done -> PurgeShareGroupResponse.getDefaultInstance());
+                            .thenApply(done -> PurgeShareGroupResponse.newBuilder()
+                                    .setDeletesFinishedRecords(deletesRecords)
+                                    .build());
                 });
     }
 

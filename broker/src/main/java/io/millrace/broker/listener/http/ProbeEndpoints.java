@@ -25,8 +25,7 @@ final class ProbeEndpoints {
                         .returning(Ready.class),
                 HttpEndpoint.get(
                         "/metrics",
-                        request -> CompletableFuture.completedFuture(
-                                Http1Response.ok(PROMETHEUS, api.metrics(request.caller())))),
+                        request -> api.metrics(request.caller()).thenApply(text -> Http1Response.ok(PROMETHEUS, text))),
                 HttpEndpoint.get(
                                 "/api/v1/health",
                                 request -> api.health(request.caller())

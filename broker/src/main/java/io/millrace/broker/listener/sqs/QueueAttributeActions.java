@@ -6,15 +6,11 @@ import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.AlterShareGroupRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
-import io.millrace.protocol.v1.DescribeTopicRequest;
-import io.millrace.protocol.v1.ListOffsetsRequest;
-import io.millrace.protocol.v1.ListScheduledMessagesRequest;
-import io.millrace.protocol.v1.ListScheduledMessagesResponse;
 import io.millrace.protocol.v1.ListShareGroupsRequest;
 import io.millrace.protocol.v1.ShareGroupDescription;
-import io.millrace.protocol.v1.ShareGroupPartition;
 import io.millrace.protocol.v1.ShareGroupSummary;
 import io.millrace.requests.Apis;
+import io.millrace.requests.backlog.BacklogReader.Detail;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
@@ -24,7 +20,6 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -85,92 +80,28 @@ final class QueueAttributeActions {
         Executor executor = groups.executorOfCall();
         return queues.byUrl(request.queueUrl(), call)
                 .thenComposeAsync(
-                        queue -> Collections.disjoint(names, FROM_GROUP) && !countsDelayedRecords(names, queue)
-                                ? read(names, queue, ShareGroupDescription.getDefaultInstance(), call)
-                                : groups.describe(queue.name(), call)
-                                        .thenComposeAsync(group -> read(names, queue, group, call), executor),
-                        executor);
+                        queue -> describe(queue, names, call).thenApply(group -> read(names, queue, group)), executor);
     }
 
-    private CompletionStage<GetQueueAttributesResponse> read(
-            Set<String> names, SqsQueue queue, ShareGroupDescription group, SqsCall call) {
-        List<ShareGroupPartition> started = group.getPartitionsList().stream()
-                .filter(partition -> partition.getTopic().equals(queue.name()))
-                .toList();
-        long backlog =
-                started.stream().mapToLong(ShareGroupPartition::getBacklog).sum();
-        long notVisible = started.stream()
-                .mapToLong(it -> it.getLeased() + it.getDelayed())
-                .sum();
-        boolean countsDelayedRecords = countsDelayedRecords(names, queue);
-        CompletionStage<Long> unstarted =
-                (names.contains(QueueAttributes.VISIBLE) || countsDelayedRecords) && started.size() < queue.partitions()
-                        ? countOutside(started, queue, call)
-                        : CompletableFuture.completedFuture(0L);
-        CompletionStage<Long> scheduled = names.contains(QueueAttributes.DELAYED)
-                ? countScheduled(queue, call)
-                : CompletableFuture.completedFuture(0L);
-        CompletionStage<Long> recent =
-                countsDelayedRecords ? countRecent(queue, call) : CompletableFuture.completedFuture(0L);
-        // The group has not scanned the messages that it holds back. The other recent ones are purged or delivered.
-        CompletionStage<Long> held = recent.thenCombine(
-                unstarted,
-                (recentCount, unstartedCount) -> Math.min(recentCount, group.getUnscanned() + unstartedCount));
-        CompletionStage<Long> visible = unstarted.thenCombine(
-                held,
-                (unstartedCount, heldCount) ->
-                        Math.max(0, Math.max(0, backlog - notVisible) + unstartedCount - heldCount));
-        return visible.thenCombine(scheduled.thenCombine(held, Long::sum), (visibleCount, delayedCount) -> {
-            Map<String, String> all = new TreeMap<>(QueueDefinition.of(queue, group.getSettingsMap(), disksEncrypted));
-            all.put(QueueAttributes.VISIBLE, String.valueOf(visibleCount));
-            all.put(QueueAttributes.NOT_VISIBLE, String.valueOf(notVisible));
-            all.put(QueueAttributes.DELAYED, String.valueOf(delayedCount));
-            all.keySet().retainAll(names);
-            return new GetQueueAttributesResponse(all);
-        });
-    }
-
-    /** Returns the number of offsets in the partitions that the group has not started to read. */
-    private CompletionStage<Long> countOutside(List<ShareGroupPartition> started, SqsQueue queue, SqsCall call) {
-        Set<Integer> counted =
-                started.stream().map(ShareGroupPartition::getPartition).collect(Collectors.toSet());
-        return apis.admin()
-                .describeTopic(
-                        DescribeTopicRequest.newBuilder().setName(queue.name()).build(), call.caller())
-                .thenApply(topic -> topic.getPartitionsList().stream()
-                        .filter(partition -> !counted.contains(partition.getPartition()))
-                        .mapToLong(partition -> partition.getHighWatermark() - partition.getLogStartOffset())
-                        .sum());
-    }
-
-    /** Returns whether an attribute depends on the messages that the group holds back for the queue's delay. */
-    private static boolean countsDelayedRecords(Set<String> names, SqsQueue queue) {
-        return queue.delaysInGroup()
-                && queue.delaySeconds() > 0
-                && (names.contains(QueueAttributes.VISIBLE) || names.contains(QueueAttributes.DELAYED));
-    }
-
-    /** Returns the number of offsets from the first record that is younger than the queue's delay. */
-    private CompletionStage<Long> countRecent(SqsQueue queue, SqsCall call) {
-        var request = ListOffsetsRequest.newBuilder()
-                .setTopic(queue.name())
-                .setTimestampMillis(System.currentTimeMillis() - TimeUnit.SECONDS.toMillis(queue.delaySeconds()) + 1);
-        CompletionStage<Long> sum = CompletableFuture.completedFuture(0L);
-        for (int partition = 0; partition < queue.partitions(); partition++) {
-            sum = sum.thenCombine(
-                    apis.fetch().listOffsets(request.setPartition(partition).build(), call.caller()),
-                    (count, log) ->
-                            count + (log.hasOffsetAtTimestamp() ? log.getLatest() - log.getOffsetAtTimestamp() : 0));
+    private CompletionStage<ShareGroupDescription> describe(SqsQueue queue, Set<String> names, SqsCall call) {
+        boolean countsDelayed = names.contains(QueueAttributes.DELAYED);
+        if (!Collections.disjoint(names, FROM_GROUP)) {
+            apis.access().require(call.caller(), Operation.DESCRIBE, Resource.group(queue.name()));
+        } else if (!countsDelayed) {
+            return CompletableFuture.completedFuture(ShareGroupDescription.getDefaultInstance());
         }
-        return sum;
+        return apis.queues()
+                .admin()
+                .describeQueue(queue.name(), countsDelayed ? Set.of(Detail.SCHEDULED) : Set.of(), call.caller());
     }
 
-    private CompletionStage<Long> countScheduled(SqsQueue queue, SqsCall call) {
-        var request =
-                ListScheduledMessagesRequest.newBuilder().setTopic(queue.name()).setPageSize(1);
-        return apis.scheduler()
-                .listScheduledMessages(request.build(), call.caller())
-                .thenApply(ListScheduledMessagesResponse::getTotal);
+    private GetQueueAttributesResponse read(Set<String> names, SqsQueue queue, ShareGroupDescription group) {
+        Map<String, String> all = new TreeMap<>(QueueDefinition.of(queue, group.getSettingsMap(), disksEncrypted));
+        all.put(QueueAttributes.VISIBLE, String.valueOf(group.getCounts().getVisible()));
+        all.put(QueueAttributes.NOT_VISIBLE, String.valueOf(group.getCounts().getInFlight()));
+        all.put(QueueAttributes.DELAYED, String.valueOf(group.getCounts().getDelayed()));
+        all.keySet().retainAll(names);
+        return new GetQueueAttributesResponse(all);
     }
 
     /** Changes the group, and then the topic. A request that is invalid or denied changes neither. */

@@ -5,7 +5,6 @@ import io.millrace.errors.ApiError;
 import io.millrace.errors.ApiException;
 import io.millrace.errors.GroupError;
 import io.millrace.protocol.v1.AlterShareGroupRequest;
-import io.millrace.protocol.v1.DescribeShareGroupRequest;
 import io.millrace.protocol.v1.ShareGroupDescription;
 import io.millrace.requests.share.QueueApis;
 import java.util.Map;
@@ -43,9 +42,8 @@ final class QueueGroups {
 
     /** Returns a queue's group, which has no settings if it does not exist. Requires {@code DESCRIBE} on the group. */
     CompletionStage<ShareGroupDescription> describe(String queue, SqsCall call) {
-        var request = DescribeShareGroupRequest.newBuilder().setGroup(queue).build();
         return apis.admin()
-                .describeShareGroup(request, call.caller())
+                .describePositions(queue, call.caller())
                 .exceptionallyCompose(thrown -> is(GroupError.UnknownGroup.class, thrown)
                         ? CompletableFuture.completedFuture(ShareGroupDescription.getDefaultInstance())
                         : CompletableFuture.failedFuture(thrown));

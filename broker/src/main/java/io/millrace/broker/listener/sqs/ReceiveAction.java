@@ -53,7 +53,8 @@ final class ReceiveAction {
             @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, String> attributes,
             @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, MessageAttribute> messageAttributes,
 
-            @JsonProperty("MD5OfMessageAttributes") @Nullable String attributesMd5) {}
+            @JsonProperty("MD5OfMessageAttributes") @Nullable
+            String attributesMd5) {}
 
     private final ShareApi shares;
     private final QueueResolver queues;
@@ -76,7 +77,7 @@ final class ReceiveAction {
                 .thenCompose(queue -> shares.poll(
                         toPoll(request, queue),
                         call.isDisconnected(),
-                        call.caller(),
+                        call.caller().withGrpcClientId("sqs"),
                         call.memory().newReservation()))
                 .thenApply(result -> {
                     TaskLoop.leaveIfLarge(result.messages().stream()

@@ -22,13 +22,10 @@ import io.millrace.protocol.v1.PurgeShareGroupRequest;
 import io.millrace.protocol.v1.QueueServiceGrpc;
 import io.millrace.protocol.v1.RedriveDeadLetterRequest;
 import io.millrace.protocol.v1.RedriveDeadLettersRequest;
-import io.millrace.protocol.v1.ShareGroupPartition;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 
 /** The implementation of {@link QueueAdmin}. */
 public final class DefaultQueueAdmin implements QueueAdmin {
@@ -59,16 +56,13 @@ public final class DefaultQueueAdmin implements QueueAdmin {
     @Override
     public ShareGroupTotals groupTotals(String group) {
         var request = DescribeShareGroupRequest.newBuilder().setGroup(group).setIncludeOldestAge(true);
-        var response = call(QueueServiceGrpc.getDescribeShareGroupMethod(), request.build());
-        List<ShareGroupPartition> partitions = response.getPartitionsList();
-        return new ShareGroupTotals(
-                partitions.stream().mapToLong(ShareGroupPartition::getBacklog).sum(),
-                Optional.of(Duration.ofMillis(response.getOldestAgeMillis()))
-                        .filter(it -> response.hasOldestAgeMillis()),
-                response.getOldestAgeIsLowerBound(),
-                partitions.stream()
-                        .mapToLong(ShareGroupPartition::getDeadLettered)
-                        .sum());
+        return QueueResponses.totals(call(QueueServiceGrpc.getDescribeShareGroupMethod(), request.build()));
+    }
+
+    @Override
+    public void addTopics(String group, Collection<String> topics) {
+        var request = AlterShareGroupRequest.newBuilder().setGroup(group).addAllTopics(topics);
+        call(QueueServiceGrpc.getAlterShareGroupMethod(), request.build());
     }
 
     @Override

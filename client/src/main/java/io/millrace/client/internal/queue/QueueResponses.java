@@ -3,14 +3,17 @@ package io.millrace.client.internal.queue;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.queue.DeadLetter;
 import io.millrace.client.queue.ShareGroupDescription;
+import io.millrace.client.queue.ShareGroupTotals;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.Header;
+import io.millrace.protocol.v1.ShareGroupPartition;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 
 /** The conversions from the responses of the queue service to the client's types. */
@@ -86,6 +89,28 @@ final class QueueResponses {
                                 new TopicPartition(failures.getTopic(), failures.getPartition()),
                                 failures.getOffset()))
                         .toList());
+    }
+
+    static ShareGroupTotals totals(io.millrace.protocol.v1.ShareGroupDescription group) {
+        List<ShareGroupPartition> partitions = new ArrayList<>(group.getPartitionsList());
+        partitions.addAll(group.getUnreadPartitionsList());
+        return new ShareGroupTotals(
+                partitions.stream().mapToLong(ShareGroupPartition::getBacklog).sum(),
+                Optional.of(Duration.ofMillis(group.getOldestAgeMillis())).filter(it -> group.hasOldestAgeMillis()),
+                group.getOldestAgeIsLowerBound(),
+                partitions.stream()
+                        .mapToLong(ShareGroupPartition::getDeadLettered)
+                        .sum(),
+                group.getTopicsList().stream()
+                        .map(topic -> new ShareGroupTotals.TopicCounts(
+                                topic.getTopic(),
+                                topic.getCounts().getVisible(),
+                                topic.getCounts().getInFlight(),
+                                topic.getCounts().getDelayed(),
+                                topic.getCounts().getBlocked(),
+                                topic.getDeletesFinishedRecords()))
+                        .toList(),
+                group.getCountsAreLowerBounds());
     }
 
     static Map<String, String> sorted(Map<String, String> settings) {

@@ -7,8 +7,6 @@ import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.format.Identity;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
-import io.millrace.coordinator.format.StoredCursor;
-import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.coordinator.format.StoredShareGroup;
 import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.runtime.CommonMessages;
@@ -28,19 +26,18 @@ import io.millrace.coordinator.share.scan.MemoryBudget;
 import io.millrace.coordinator.share.scan.RetryLanes;
 import io.millrace.coordinator.share.scan.ScanPlanner;
 import io.millrace.coordinator.share.state.GroupMemory;
-import io.millrace.coordinator.share.state.MessageRange;
 import io.millrace.coordinator.share.state.SafeDefaults;
 import io.millrace.coordinator.share.state.ShareContext;
 import io.millrace.coordinator.share.state.ShareGroupState;
 import io.millrace.errors.ApiError;
 import io.millrace.errors.GroupError;
 import io.millrace.errors.RequestError;
+import io.millrace.errors.TopicError;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.StateBytes;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.ShareGroupMember;
-import io.millrace.protocol.v1.ShareGroupPartition;
 import io.millrace.protocol.v1.ShareGroupSummary;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -55,7 +52,6 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.LongPredicate;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 
 /**
  * The decisions of one share group. Its members are not stored, because leases do not depend on them. A new coordinator
@@ -114,6 +110,7 @@ final class ShareGroup {
     final DeadLetterPlanner deadLetters;
     private final SafeDefaults defaults;
     private final MessageExpiry expiry;
+    private final Pollers pollers;
 
     /** What this group has added to each capacity, and must subtract when it is deleted. */
     private final Map<Capacity, Integer> charged = new HashMap<>();
@@ -155,6 +152,7 @@ final class ShareGroup {
         this.deadLetters = new DeadLetterPlanner(state, context);
         this.defaults = new SafeDefaults(state, context);
         this.expiry = new MessageExpiry(state, context, scans);
+        this.pollers = new Pollers(state, context, leases.waiters);
     }
 
     void onLoaded() {
@@ -219,6 +217,7 @@ final class ShareGroup {
         if (state.settings().kafkaDefaults() && !state.header().containsOverrides("auto.offset.reset")) {
             scans.decideStart(poll.getTopic().getId(), ShareEffect.EARLIEST);
         }
+        pollers.onPoll(acquire);
         return acquire(acquire);
     }
 
@@ -353,7 +352,7 @@ final class ShareGroup {
         }
     }
 
-    ShareReply alter(ShareCommand.Alter alter, int brokerId) {
+    ShareReply alter(ShareCommand.Alter alter, LongPredicate isDeleted, int brokerId) {
         Map<String, String> before = state.settings().values();
         if (!before.entrySet().containsAll(alter.getOnlyIfMap().entrySet())) {
             return describe(brokerId);
@@ -380,7 +379,23 @@ final class ShareGroup {
                 || ShareSettings.resumes(alter.getChangesMap(), alter.getResetList())) {
             breaker.close();
         }
-        return describe(brokerId);
+        return addTopics(alter.getTopicsList(), isDeleted)
+                .map(ShareMessages::rejected)
+                .orElseGet(() -> describe(brokerId));
+    }
+
+    /** Subscribes to topics without a consumer. If one is refused, the earlier ones remain. */
+    private Optional<ApiError> addTopics(List<ShareCommand.SubscribedTopic> topics, LongPredicate isDeleted) {
+        for (ShareCommand.SubscribedTopic topic : topics) {
+            Optional<ApiError> error = isDeleted.test(topic.getId())
+                    ? Optional.of(new TopicError.UnknownTopic(topic.getName()))
+                    : scans.subscribe(topic);
+            if (error.isPresent()) {
+                return error;
+            }
+            adoptIfWithoutConsumer();
+        }
+        return Optional.empty();
     }
 
     /** Makes the caller the author of only those expressions that it sets, so that no other one gains its rights. */
@@ -480,6 +495,7 @@ final class ShareGroup {
                     .map(Map.Entry::getKey)
                     .toList()
                     .forEach(this::removeMember);
+            pollers.expire();
             leases.forgetIdleConsumers();
         }
     }
@@ -596,10 +612,11 @@ final class ShareGroup {
         return breaker.isOpen() || state.settings().paused();
     }
 
-    ShareGroupSummary.Builder summary() {
+    /** @param kafka whether to omit the workers that poll, which are no members by Kafka's rules */
+    ShareGroupSummary.Builder summary(boolean kafka) {
         return ShareGroupSummary.newBuilder()
                 .setGroup(state.name)
-                .setMembers(members.size())
+                .setMembers(members.size() + (kafka ? 0 : pollers.describe().size()))
                 .setPaused(isPaused())
                 .setPausedByOperator(state.settings().paused())
                 .setDeadLetterTopic(state.settings().deadLetterTopic());
@@ -624,7 +641,8 @@ final class ShareGroup {
                 .setExpressionAuthors(state.expressionAuthors())
                 .setCoordinator(brokerId);
         expiry.cutoffMillis().ifPresent(described::setExpiredBeforeMillis);
-        state.cursors.keySet().stream().map(PartitionKey::topicId).distinct().forEach(described::addTopicIds);
+        new ProgressReport(state, context).addTo(described);
+        described.addAllPollers(pollers.describe());
 
         Map<String, Integer> leased = new HashMap<>();
         state.index()
@@ -639,52 +657,6 @@ final class ShareGroup {
                         .setMemberId(ShareContext.memberIdOf(id))
                         .setClientId(session.clientId())
                         .setLeased(leased.getOrDefault(id, 0))));
-
-        Map<PartitionKey, List<MessageRange>> tracked =
-                state.ranges.stream().collect(Collectors.groupingBy(MessageRange::partition));
-        state.cursors.forEach((key, cursor) -> {
-            if (cursor.getDeadLetterTopicId() != 0) {
-                described.putRedrives(cursor.getDeadLetterTopicId(), cursor);
-            } else if (cursor.getPosition() != ShareEffect.UNDECIDED) {
-                described
-                        .addPartitionsBuilder()
-                        .setPartition(CommonMessages.encode(key))
-                        .setScannedOffset(cursor.getPosition())
-                        .setSummary(progress(cursor, tracked.getOrDefault(key, List.of())));
-            }
-        });
         return reply().setDescribed(described).build();
-    }
-
-    private ShareGroupPartition.Builder progress(StoredCursor cursor, List<MessageRange> tracked) {
-        PartitionKey key = ShareGroupState.keyOf(cursor);
-        long inLanes = state.lanes
-                .chunksOf(key)
-                .mapToLong(chunk -> chunk.offsets.count())
-                .sum();
-        long delayedInLanes = state.lanes
-                .chunksOf(key)
-                .filter(chunk -> chunk.header.hasDelivery() && chunk.lane.isDelayed(context.nowMillis()))
-                .mapToLong(chunk -> chunk.offsets.count())
-                .sum();
-        long startOffset = tracked.stream()
-                .flatMap(range -> range.messages.stream())
-                .mapToLong(StoredShareMessage::getOffset)
-                .reduce(state.lanes.startOffset(key, cursor.getPosition()), Math::min);
-        return ShareGroupPartition.newBuilder()
-                .setPartition(cursor.getPartition())
-                .setStartOffset(context.gaps().apply(key).skip(Math.max(0, startOffset)))
-                .setBacklog(MessageRange.countMessages(tracked) + inLanes)
-                .setLeased(count(tracked, Status.LEASED))
-                .setDelayed(count(tracked, Status.DELAYED) + delayedInLanes)
-                .setDeadLettered(cursor.getDeadLettered())
-                .setLost(cursor.getLost());
-    }
-
-    private static long count(List<MessageRange> messages, Status status) {
-        return messages.stream()
-                .filter(message -> message.status() == status)
-                .mapToLong(MessageRange::size)
-                .sum();
     }
 }

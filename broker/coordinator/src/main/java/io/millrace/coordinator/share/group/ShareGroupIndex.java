@@ -8,10 +8,11 @@ import java.util.Map;
 import java.util.NavigableSet;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 
 /**
  * The deadline and the figures of each group after its latest event. With them, an event costs no time for the other
- * groups of the coordinator. Not thread-safe, except for {@link #load}.
+ * groups of the coordinator. Not thread-safe, except for {@link #load} and {@link #names}.
  */
 final class ShareGroupIndex {
     private record Entry(
@@ -67,6 +68,10 @@ final class ShareGroupIndex {
                 .takeWhile(entry -> entry.deadlineMillis() <= nowMillis)
                 .map(Entry::name)
                 .toList();
+    }
+
+    Stream<String> names() {
+        return byName.keySet().stream();
     }
 
     /** Returns the totals. It takes linear time in the number of groups. */

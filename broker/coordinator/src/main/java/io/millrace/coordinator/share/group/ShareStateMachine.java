@@ -59,7 +59,7 @@ import java.util.stream.Stream;
 
 /**
  * The share groups of one partition of {@code __shares} (KIP-932). Pass the log to {@link #replay}, and call
- * {@link #start} before any other method. Not thread-safe, except for {@link #load}.
+ * {@link #start} before any other method. Not thread-safe, except for {@link #load} and {@link #groupNames}.
  */
 public final class ShareStateMachine
         implements CoordinatorStateMachine<ShareCommand, KeyedRecord<StoredShareRecord>, ShareReply> {
@@ -160,6 +160,11 @@ public final class ShareStateMachine
     /** Returns the totals after the latest event. Thread-safe. */
     public Load load() {
         return index.load((int) context.tracked.used());
+    }
+
+    /** Returns the names of the groups after the latest event. Thread-safe. */
+    public Stream<String> groupNames() {
+        return index.names();
     }
 
     @Override
@@ -315,7 +320,7 @@ public final class ShareStateMachine
                         command,
                         group -> group.checkSettings(alter.getChangesMap())
                                 .map(ShareMessages::rejected)
-                                .orElseGet(() -> group.alter(alter, brokerId))));
+                                .orElseGet(() -> group.alter(alter, isDeleted, brokerId))));
     }
 
     /**
@@ -346,7 +351,7 @@ public final class ShareStateMachine
                                 .keySet()
                                 .containsAll(
                                         group.state.header().getOverridesMap().keySet()))
-                .forEach(group -> listed.addGroups(group.summary()));
+                .forEach(group -> listed.addGroups(group.summary(command.getKafka())));
         return reply().setListed(listed).build();
     }
 

@@ -103,7 +103,7 @@ public final class LeaseManager {
     private final LastAttempts lastAttempts;
     private final RescanControl rescans;
 
-    private final WaitingRequests waiters;
+    public final WaitingRequests waiters;
     private final ReadFailures readFailures = new ReadFailures();
 
     /** When consumers last asked for messages of each partition, or settled some. */

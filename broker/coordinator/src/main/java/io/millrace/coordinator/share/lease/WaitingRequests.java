@@ -1,5 +1,6 @@
 package io.millrace.coordinator.share.lease;
 
+import io.millrace.coordinator.format.ShareCommand.Acquire;
 import io.millrace.coordinator.share.state.GroupMemory;
 import io.millrace.coordinator.share.state.ShareContext;
 import io.millrace.coordinator.share.state.ShareGroupState;
@@ -15,6 +16,7 @@ import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.LongStream;
 
 /**
  * The requests of one group that wait for messages. They are not stored, because the runtime sends them to the next coordinator.
@@ -95,6 +97,14 @@ public final class WaitingRequests {
     /** Returns a copy of the waiting polls that have end offsets. */
     List<Waiter> shortPolls() {
         return shortPolls.isEmpty() ? List.of() : List.copyOf(shortPolls.values());
+    }
+
+    /** Returns the request ids of all waiting polls. */
+    public LongStream pollRequestIds() {
+        return byId.values().stream()
+                .map(waiter -> waiter.request().command())
+                .filter(Acquire::hasPoll)
+                .mapToLong(Acquire::getRequestId);
     }
 
     /** Returns a new set of the members that have a matching request. */

@@ -46,6 +46,7 @@ public final class GroupMemory {
         PARTITIONS,
         MESSAGES,
         MEMBERS,
+        POLLERS,
         WAITS,
         LAST_ATTEMPTS,
         BREAKER,
@@ -84,7 +85,7 @@ public final class GroupMemory {
 
     private long prepaidBytes(Part part) {
         return switch (part) {
-            case PARTITIONS, BREAKER -> 0;
+            case PARTITIONS, POLLERS, BREAKER -> 0;
             case MESSAGES -> MESSAGES_MIN * (MESSAGE_BYTES + MESSAGE_TEXT_BYTES);
             case MEMBERS, WAITS -> guaranteedBytes();
             case SETTINGS, LAST_ATTEMPTS, RECEIPTS -> GUARANTEED_BYTES;
@@ -110,7 +111,7 @@ public final class GroupMemory {
     private Capacity capacityOf(Part part) {
         return switch (part) {
             case SETTINGS, PARTITIONS -> context.groupBytes;
-            case MEMBERS, WAITS -> context.memberBytes;
+            case MEMBERS, POLLERS, WAITS -> context.memberBytes;
             case MESSAGES, LAST_ATTEMPTS, BREAKER, RECEIPTS -> context.messageBytes;
         };
     }

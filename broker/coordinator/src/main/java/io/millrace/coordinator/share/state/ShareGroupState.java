@@ -29,6 +29,8 @@ import io.millrace.protocol.security.Principal;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
+import java.util.EnumMap;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -113,6 +115,9 @@ public final class ShareGroupState {
     int reserved;
 
     private final ShareContext context;
+
+    /** The messages with each outcome since the group was loaded. They are not stored. */
+    private final Map<ShareEffect.Outcome, Long> outcomes = new EnumMap<>(ShareEffect.Outcome.class);
 
     /** The number of offsets in all {@link #receipts}. */
     private int receiptOffsets;
@@ -698,7 +703,13 @@ public final class ShareGroupState {
 
     public void count(ShareEffect.Outcome outcome, long count) {
         if (count > 0) {
+            outcomes.merge(outcome, count, Long::sum);
             context.effects.add(new ShareEffect.Count(outcome, count));
         }
+    }
+
+    /** Returns how many messages have had each outcome since the group was loaded, without the counts of 0. */
+    public Map<ShareEffect.Outcome, Long> outcomes() {
+        return Collections.unmodifiableMap(outcomes);
     }
 }

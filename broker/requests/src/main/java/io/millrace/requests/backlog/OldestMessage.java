@@ -1,4 +1,4 @@
-package io.millrace.requests.share;
+package io.millrace.requests.backlog;
 
 import io.millrace.coordinator.transfer.model.ReadResult;
 import io.millrace.protocol.v1.ShareGroupDescription;

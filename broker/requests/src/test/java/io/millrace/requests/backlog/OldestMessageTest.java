@@ -1,11 +1,11 @@
-package io.millrace.requests.share;
+package io.millrace.requests.backlog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.coordinator.transfer.model.ReadResult;
 import io.millrace.protocol.v1.ShareGroupDescription;
-import io.millrace.requests.share.OldestMessage.Candidate;
+import io.millrace.requests.backlog.OldestMessage.Candidate;
 import java.util.List;
 import java.util.NoSuchElementException;
 import java.util.OptionalLong;

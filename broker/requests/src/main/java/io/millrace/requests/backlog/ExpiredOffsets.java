@@ -1,4 +1,4 @@
-package io.millrace.requests.share;
+package io.millrace.requests.backlog;
 
 import static io.millrace.coordinator.share.protocol.ShareMessages.command;
 
@@ -7,10 +7,8 @@ import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.transfer.PartitionReader;
-import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.PartitionKey;
 import java.util.Map;
-import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -28,17 +26,22 @@ final class ExpiredOffsets {
             TopicMetadata queue,
             ShareReply.Described group,
             PartitionReader reader,
+            TimestampCache timestamps,
             ShareCoordinatorClient coordinators,
             long deadlineMillis) {
-        OptionalLong cutoff = OptionalLong.of(group.getExpiredBeforeMillis());
+        long cutoffMillis = group.getExpiredBeforeMillis();
         Map<Integer, Long> firstUnexpired = new ConcurrentHashMap<>();
         CompletableFuture<?>[] lookups = IntStream.range(0, queue.partitionCount())
-                .mapToObj(partition -> reader.offsets(new PartitionKey(queue.id(), partition), cutoff)
-                        .thenAccept(log -> {
-                            if (firstUnexpired(log) > log.logStartOffset()) {
-                                firstUnexpired.put(partition, firstUnexpired(log));
-                            }
-                        })
+                .mapToObj(partition -> new PartitionKey(queue.id(), partition))
+                .map(key -> reader.offsets(key)
+                        .thenCompose(log -> timestamps
+                                .firstSince(key, TimestampCache.Purpose.EXPIRY, cutoffMillis, log, reader)
+                                .thenAccept(found -> {
+                                    long first = Math.min(found, log.lastStableOffset());
+                                    if (first > log.logStartOffset()) {
+                                        firstUnexpired.put(key.partition(), first);
+                                    }
+                                }))
                         .toCompletableFuture())
                 .toArray(CompletableFuture<?>[]::new);
         // An unavailable partition does not fail a description.
@@ -64,10 +67,5 @@ final class ExpiredOffsets {
                             .setPartitions(queue.partitionCount());
                     return coordinators.send(describe, deadlineMillis).thenApply(ShareReply::getDescribed);
                 });
-    }
-
-    private static long firstUnexpired(PartitionReply.Offsets log) {
-        return Math.min(
-                log.lastStableOffset(), log.atTimestamp().map(it -> it.offset()).orElse(Long.MAX_VALUE));
     }
 }
