@@ -72,6 +72,15 @@ def create_queue(suffix, **attributes):
     return sqs.create_queue(QueueName=NAME + suffix, Attributes=attributes)["QueueUrl"]
 
 
+def delete(url, message):
+    """The failover can delay the call beyond the visibility timeout. A FIFO queue then delivers the message again."""
+    try:
+        sqs.delete_message(QueueUrl=url, ReceiptHandle=message["ReceiptHandle"])
+    except sqs.exceptions.ClientError as error:
+        if "The receipt handle has expired" not in str(error):
+            raise
+
+
 def boto3_load(name, url, workers, send_options):
     received = []
 
@@ -79,7 +88,7 @@ def boto3_load(name, url, workers, send_options):
         while True:
             for message in sqs.receive_message(QueueUrl=url, WaitTimeSeconds=20).get("Messages", []):
                 received.append(message["Body"])
-                sqs.delete_message(QueueUrl=url, ReceiptHandle=message["ReceiptHandle"])
+                delete(url, message)
 
     for _ in range(workers):
         start(work)

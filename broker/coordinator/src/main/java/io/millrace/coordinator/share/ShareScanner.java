@@ -182,7 +182,13 @@ public final class ShareScanner {
         List<ExpressionFailure> failures = new ArrayList<>(first.failures());
         failures.addAll(rest.failures());
         return new ShareResult.Scanned(
-                first.group(), first.effectId(), messages, rest.nextOffset(), rest.logStartOffset(), failures);
+                first.group(),
+                first.effectId(),
+                messages,
+                rest.nextOffset(),
+                rest.logStartOffset(),
+                failures,
+                first.hasMessageGroups() || rest.hasMessageGroups());
     }
 
     private static boolean skipsRecords(ShareEffect.Scan scan) {
@@ -220,6 +226,7 @@ public final class ShareScanner {
         long next = read.nextOffset();
         long selectedBytes = 0;
         boolean isBlocked = false;
+        boolean hasMessageGroups = false;
         for (int i = 0; i < read.records().size(); i++) {
             StoredRecord record = read.records().get(i);
             MessageLocation location = locate(scan, topic, record).orElse(null);
@@ -258,6 +265,7 @@ public final class ShareScanner {
                 }
                 selectedBytes += message.getSizeBytes() - RecordBatch.HEADER_SIZE - headerOverheadBytes(record);
                 messages.add(message.build());
+                hasMessageGroups = hasMessageGroups || SqsHeaders.hasMessageGroup(record);
             }
         }
         // A rescan does not count failures, because the cursor has counted them for the same records. While schemas are
@@ -270,7 +278,8 @@ public final class ShareScanner {
         if (skipsRecords(scan) && !lookup.hasPending()) {
             access.quotas().fetch().charge(scan.runAs().principal(), read.sizeBytesBelow(next) - selectedBytes);
         }
-        return new ShareResult.Scanned(scan.group(), scan.id(), messages, next, read.logStartOffset(), failures);
+        return new ShareResult.Scanned(
+                scan.group(), scan.id(), messages, next, read.logStartOffset(), failures, hasMessageGroups);
     }
 
     private static Optional<MessageLocation> locate(ShareEffect.Scan scan, TopicMetadata topic, StoredRecord record) {

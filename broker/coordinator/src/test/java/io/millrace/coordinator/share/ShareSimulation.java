@@ -657,7 +657,8 @@ final class ShareSimulation {
             message.heldUntilMillis = Math.min(message.heldUntilMillis, untilMillis);
         }
         settlePolled(member, actionOn(lease, Action.RENEW).setLeaseMillis(leaseMillis), () -> {
-            if (message.pollId.equals(member)) {
+            // After the end of its lease, the renewal may have applied to a later poll, which can shorten it again.
+            if (message.pollId.equals(member) && (ordered || network.nowMillis() < message.heldUntilMillis)) {
                 message.heldUntilMillis = untilMillis;
             }
         });

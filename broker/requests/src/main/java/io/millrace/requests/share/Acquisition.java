@@ -73,6 +73,8 @@ final class Acquisition {
     /** Null if the consumer is a member of the group. */
     private ShareCommand.@Nullable Poll poll;
 
+    private boolean wasAtLeaseLimit;
+
     Acquisition(
             ShareBackend backend,
             LeaseDrain drain,
@@ -98,6 +100,11 @@ final class Acquisition {
     CompletionStage<List<Delivery>> startPoll(ShareCommand.Poll command) {
         poll = command;
         return start();
+    }
+
+    /** After an empty result, returns whether the group had as many leases as any group may have. */
+    boolean wasAtLeaseLimit() {
+        return wasAtLeaseLimit;
     }
 
     CompletionStage<List<Delivery>> start() {
@@ -210,6 +217,7 @@ final class Acquisition {
 
     private CompletionStage<List<Delivery>> readRecords(ShareReply.Acquired acquired) {
         if (acquired.getRunsCount() == 0) {
+            wasAtLeaseLimit = acquired.getIsAtLeaseLimit();
             return CompletableFuture.completedFuture(List.of());
         }
         int bytesMax = Math.max(READ_BYTES_MIN, acquired.getSizeBytes());

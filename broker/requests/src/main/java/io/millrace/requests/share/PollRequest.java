@@ -1,6 +1,7 @@
 package io.millrace.requests.share;
 
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalInt;
 
 /**
@@ -13,6 +14,8 @@ import java.util.OptionalInt;
  *     again at once, and the delivery counts.
  * @param newGroupSettings the settings of the group, if it does not exist yet. The caller needs no right to configure
  *     the group, so only {@code defaults} and {@code ordering} are allowed.
+ * @param attemptId lets the caller repeat a poll whose result it has lost. A poll with the same id gets the same
+ *     messages while their leases last, unless one was renewed. It is ignored below feature level 7.
  */
 public record PollRequest(
         String group,
@@ -21,7 +24,8 @@ public record PollRequest(
         int bytesMax,
         long waitMillis,
         OptionalInt leaseMillis,
-        Map<String, String> newGroupSettings) {
+        Map<String, String> newGroupSettings,
+        Optional<String> attemptId) {
     public PollRequest {
         newGroupSettings = Map.copyOf(newGroupSettings);
     }

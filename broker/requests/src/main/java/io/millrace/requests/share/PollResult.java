@@ -9,9 +9,10 @@ import java.util.List;
 /**
  * The result of {@link ShareApi#poll}.
  *
- * @param member the holder of the leases, whose id is a random UUID that no other poll has
+ * @param member the holder of the leases, whose id is a UUID. Only polls with the same attempt id share it.
+ * @param isAtLeaseLimit whether the poll got nothing, and the group has as many leases as any group may have
  */
-public record PollResult(ShareSubscriber member, List<Delivery> deliveries) {
+public record PollResult(ShareSubscriber member, List<Delivery> deliveries, boolean isAtLeaseLimit) {
 
     /**
      * A leased message.

@@ -3,6 +3,7 @@ package io.millrace.requests.share;
 import static io.millrace.requests.group.GroupRequestValidator.check;
 
 import io.millrace.common.dispatch.Tenant;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.runtime.CommonMessages;
@@ -14,6 +15,7 @@ import io.millrace.errors.RequestError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.request.RequestContext;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
@@ -32,7 +34,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * One call of {@link ShareApi#poll}, as a series of {@link Acquisition}s. A coordinator waits only briefly, because it
  * does not notice when a caller has gone away. If a message arrives between two acquisitions, the next one gets it at
- * once. Each acquisition checks the caller's rights and reads the metadata again, and has its own member id.
+ * once. Each acquisition checks the caller's rights and reads the metadata again. It has its own member id, unless
+ * the caller has given the poll an attempt id.
  *
  * <p>A short poll can end before the group has scanned a message that was just sent. If it finds nothing, it therefore
  * makes a last acquisition, which waits until the group has scanned up to the topic's end offsets.
@@ -65,6 +68,7 @@ final class Poller {
     private final CompletableFuture<PollResult> result = new CompletableFuture<>();
 
     private boolean needsEndOffsets;
+    private @Nullable Acquisition latest;
 
     Poller(
             ShareApi shares,
@@ -108,7 +112,7 @@ final class Poller {
     /** @param endOffsets if not empty, the acquisition waits only until the group has scanned up to them */
     private void acquire(Map<Integer, Long> endOffsets) {
         var member = new ShareSubscriber(
-                request.group(), UUID.randomUUID().toString(), caller.clientId(), List.of(request.topic()), 0, true);
+                request.group(), nextMemberId().toString(), caller.clientId(), List.of(request.topic()), 0, true);
         long waitMillis = endOffsets.isEmpty()
                 ? Math.max(0, Math.min(remainingMillis(), LeaseManager.WAIT_MILLIS_MAX))
                 : LeaseManager.WAIT_MILLIS_MAX;
@@ -126,6 +130,14 @@ final class Poller {
                 .exceptionally(result::completeExceptionally);
     }
 
+    /** A coordinator of release 4.0.0 would let the abandoned attempt return the leases that its repetition has got. */
+    private UUID nextMemberId() {
+        return request.attemptId()
+                .filter(_ -> backend.topics().metadata().featureLevel() >= FeatureRange.RELEASE_5_LEVEL)
+                .map(id -> UUID.nameUUIDFromBytes(id.getBytes(StandardCharsets.UTF_8)))
+                .orElseGet(UUID::randomUUID);
+    }
+
     private CompletionStage<List<Delivery>> send(
             ShareSubscriber member, AcquireLimits limits, Map<Integer, Long> endOffsets) {
         if (isCancelled.getAsBoolean()) {
@@ -141,7 +153,8 @@ final class Poller {
                 .putAllNewGroupSettings(request.newGroupSettings())
                 .putAllEndOffsets(endOffsets);
         request.leaseMillis().ifPresent(poll::setLeaseMillis);
-        return new Acquisition(backend, drain, member, List.of(topic), limits, caller, memory).startPoll(poll.build());
+        latest = new Acquisition(backend, drain, member, List.of(topic), limits, caller, memory);
+        return latest.startPoll(poll.build());
     }
 
     private void onAcquired(
@@ -153,14 +166,14 @@ final class Poller {
         boolean hasGone = isCancelled.getAsBoolean();
         if (!deliveries.isEmpty() && !hasGone) {
             // The start comes first. Otherwise, it could overwrite a duration that the consumer sets on another broker.
-            var _ = unsent.start(deliveries).thenRun(() -> result.complete(new PollResult(member, deliveries)));
+            var _ = unsent.start(deliveries).thenRun(() -> result.complete(new PollResult(member, deliveries, false)));
             return;
         }
         memory.release();
         long remainingMillis = remainingMillis();
         if (hasGone) {
             unsent.returnAll(deliveries);
-            result.complete(new PollResult(member, List.of()));
+            result.complete(new PollResult(member, List.of(), false));
         } else if (thrown != null && (remainingMillis <= 0 || !isTransient(thrown))) {
             result.completeExceptionally(thrown);
         } else if (remainingMillis > 0) {
@@ -178,7 +191,7 @@ final class Poller {
                 }
             });
         } else {
-            result.complete(new PollResult(member, List.of()));
+            result.complete(new PollResult(member, List.of(), latest != null && latest.wasAtLeaseLimit()));
         }
     }
 

@@ -252,8 +252,9 @@ public final class ShareApi {
     }
 
     /**
-     * Like {@link #settle}, for the deliveries of a {@link #poll}. Unless the group orders keys, an acknowledgement also
-     * finishes a message that a later poll of the same principal holds.
+     * Like {@link #settle}, for the deliveries of a {@link #poll}. Unless the group orders keys, an acknowledgement or a
+     * renewal also applies after its lease, and to a later poll of the same principal. The acknowledgement of a message
+     * that is gone succeeds.
      */
     public CompletionStage<List<SettlementError>> settlePolled(
             String group, String memberId, List<Settlement> settlements, RequestContext caller) {
@@ -330,7 +331,7 @@ public final class ShareApi {
                     ApiError error = thrown == null ? new GroupError.LeaseExpired(group) : expected(thrown);
                     for (int i = 0; i < actions.size(); i++) {
                         List<Long> failed = thrown == null
-                                ? reply.getNotLeased(i).getOffsetsList()
+                                ? failedOffsets(actions.get(i), reply.getNotLeased(i))
                                 : actions.get(i).getOffsetsList();
                         if (!failed.isEmpty()) {
                             errors.add(new SettlementError(indexes.get(i), failed, error));
@@ -340,6 +341,13 @@ public final class ShareApi {
                     return new Settled(
                             errors, thrown == null ? reply.getAcquired() : ShareReply.Acquired.getDefaultInstance());
                 });
+    }
+
+    private static List<Long> failedOffsets(LeaseAction action, ShareReply.NotLeased notLeased) {
+        boolean isGone = action.getIsPolled()
+                && action.getAction() == ShareCommand.Action.ACKNOWLEDGE
+                && !notLeased.getHasUnfinished();
+        return isGone ? List.of() : notLeased.getOffsetsList();
     }
 
     /**

@@ -21,7 +21,10 @@ record MessageAttribute(@Nullable String dataType, @Nullable String stringValue,
     static final String BINARY = "Binary";
 
     private static final int NAME_LENGTH_MAX = 256;
-    private static final Pattern NAME = Pattern.compile("(?!(?i:aws|amazon)\\.|\\.|.*\\.\\.)[A-Za-z0-9_.-]+(?<!\\.)");
+
+    /** SQS's guide lists only the letters of ASCII, but the service accepts others too. */
+    private static final Pattern NAME = Pattern.compile("(?!(?i:aws|amazon)\\.|\\.|.*\\.\\.)[\\p{L}0-9_.-]+(?<!\\.)");
+
     private static final Pattern TYPE = Pattern.compile("(String|Number|Binary)(\\..{1,249})?");
     private static final Pattern NUMBER =
             Pattern.compile("[+-]?([0-9]++\\.?+[0-9]*+|\\.[0-9]++)([eE][+-]?[0-9]{1,3})?");

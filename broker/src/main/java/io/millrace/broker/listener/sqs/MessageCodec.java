@@ -4,6 +4,8 @@ import com.google.common.base.Strings;
 import com.google.common.primitives.Ints;
 import com.google.common.primitives.Longs;
 import com.google.protobuf.ByteString;
+import io.millrace.coordinator.share.SqsHeaders;
+import io.millrace.protocol.Base64Text;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.FifoTopics;
 import io.millrace.protocol.record.StoredRecord;
@@ -30,7 +32,9 @@ final class MessageCodec {
     /** The attribute that marks a body as the Base64 form of a value that is not valid text. */
     static final String ENCODING_ATTRIBUTE = "millrace.body.encoding";
 
-    private static final String MESSAGE_ID = "sqs:message-id";
+    private static final String BASE64 = "base64";
+
+    private static final String MESSAGE_ID = SqsHeaders.MESSAGE_ID;
     private static final String TRACE_HEADER = "sqs:trace-header";
     private static final String SENDER_ID = "sqs:sender-id";
     private static final String SENT_MILLIS = "sqs:sent-millis";
@@ -47,11 +51,16 @@ final class MessageCodec {
     private MessageCodec() {}
 
     static Record encode(SqsMessage message, long topicId) {
-        Record.Builder record = Record.newBuilder().setValue(ByteString.copyFromUtf8(message.body()));
+        Optional<byte[]> binary = binaryValue(message.body(), message.attributes());
+        Record.Builder record = Record.newBuilder()
+                .setValue(binary.map(ByteString::copyFrom).orElseGet(() -> ByteString.copyFromUtf8(message.body())));
         if (message.groupId() != null) {
             record.setKey(ByteString.copyFromUtf8(message.groupId()));
         }
         message.attributes().forEach((name, attribute) -> {
+            if (binary.isPresent() && name.equals(ENCODING_ATTRIBUTE)) {
+                return;
+            }
             record.addHeadersBuilder().setKey(name).setValue(ByteString.copyFrom(attribute.bytes()));
             if (!attribute.type().equals(MessageAttribute.STRING)) {
                 addHeader(record, TYPE_PREFIX + name, attribute.type());
@@ -66,6 +75,24 @@ final class MessageCodec {
         return record.build();
     }
 
+    /**
+     * Returns the value of a record that {@link #decode} would deliver as Base64 with this body, or empty for any other
+     * message. A binary record that a worker sends back thus keeps its bytes and its size.
+     */
+    static Optional<byte[]> binaryValue(String body, Map<String, MessageAttribute> attributes) {
+        MessageAttribute marker = attributes.get(ENCODING_ATTRIBUTE);
+        if (marker == null || !marker.type().equals(MessageAttribute.STRING) || !BASE64.equals(marker.stringValue())) {
+            return Optional.empty();
+        }
+        try {
+            return Optional.of(Base64Text.decode(body))
+                    .filter(value ->
+                            MessageText.decode(value).isEmpty() && base64(value).equals(body));
+        } catch (IllegalArgumentException notBase64) {
+            return Optional.empty();
+        }
+    }
+
     private static void addHeader(Record.Builder record, String name, @Nullable Object value) {
         if (value != null) {
             record.addHeadersBuilder().setKey(name).setValue(ByteString.copyFromUtf8(value.toString()));
@@ -74,7 +101,8 @@ final class MessageCodec {
 
     /**
      * Converts any record, also one from another protocol. The id, the sender and the time of the result are never
-     * null. Of several headers with one name, the last counts. A header that cannot be an attribute is left out.
+     * null. Of several headers with one name, the last counts. A header that SQS would refuse in a message that is
+     * sent back is left out.
      */
     static SqsMessage decode(StoredRecord record, long topicId, int partition) {
         Map<String, byte[]> headers = new HashMap<>();
@@ -89,18 +117,19 @@ final class MessageCodec {
         byte[] value = bytesOf(record.value());
         Optional<String> body = MessageText.decode(value);
         if (body.isEmpty()) {
-            attributes.put(ENCODING_ATTRIBUTE, MessageAttribute.text("base64"));
+            attributes.put(ENCODING_ATTRIBUTE, MessageAttribute.text(BASE64));
         }
         byte[] key = bytesOf(record.key());
         return new SqsMessage(
                 text(headers, MESSAGE_ID)
+                        .filter(MessageText::isToken)
                         .or(() -> idBeforeDeadLetter(headers))
                         .orElseGet(() -> idAt(topicId, partition, record.offset())),
                 body.orElseGet(() -> base64(value)),
                 attributes,
                 key.length == 0 ? null : MessageText.decode(key).orElseGet(() -> base64(key)),
                 deduplicationId(headers).orElse(null),
-                text(headers, TRACE_HEADER).orElse(null),
+                text(headers, TRACE_HEADER).filter(MessageText::isTraceHeader).orElse(null),
                 text(headers, SENDER_ID).orElse(SqsQueue.ACCOUNT),
                 number(headers, SENT_MILLIS).orElse(record.timestampMillis()));
     }
@@ -112,7 +141,8 @@ final class MessageCodec {
     private static Optional<String> deduplicationId(Map<String, byte[]> headers) {
         return text(headers, DEDUPLICATION_ID)
                 .filter(id -> !headers.containsKey(DEAD_LETTER_PREFIX + "errors.topic"))
-                .map(id -> id.substring(id.indexOf(SCOPE_SEPARATOR) + 1));
+                .map(id -> id.substring(id.indexOf(SCOPE_SEPARATOR) + 1))
+                .filter(MessageText::isToken);
     }
 
     /** Returns a part of the position at which a dead letter has failed for the first time. */

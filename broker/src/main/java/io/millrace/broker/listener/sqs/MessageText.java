@@ -4,12 +4,20 @@ import com.google.common.base.Utf8;
 import com.google.common.hash.Hashing;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
+import java.util.regex.Pattern;
 
 /** The text of message bodies and attributes, and its checksums. */
 final class MessageText {
     static final int TRACE_HEADER_BYTES_MAX = 1_024;
 
+    private static final Pattern TOKEN = Pattern.compile("\\p{Graph}{1,128}");
+
     private MessageText() {}
+
+    /** Returns whether a text can be the id of a message group, of a duplicate or of an attempt to receive. */
+    static boolean isToken(String text) {
+        return TOKEN.matcher(text).matches();
+    }
 
     /** Returns whether a text can be an {@code AWSTraceHeader}. */
     static boolean isTraceHeader(String text) {

@@ -9,7 +9,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.UUID;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,9 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param delaySeconds how long it waits in the scheduler
  */
 record OutgoingMessage(SqsMessage message, int delaySeconds) {
-    private static final int ATTRIBUTES_MAX = 10;
     private static final String TRACE_HEADER = "AWSTraceHeader";
-    private static final Pattern TOKEN = Pattern.compile("\\p{Graph}{1,128}");
 
     /** The request of SendMessage, which has no id, or an entry of SendMessageBatch, which has no URL. */
     record Request(
@@ -36,7 +33,10 @@ record OutgoingMessage(SqsMessage message, int delaySeconds) {
 
         /** Returns the size as SQS counts it: the body, and the name, type and value of each attribute. */
         long sizeBytes() {
-            long size = utf8Length(Objects.requireNonNullElse(messageBody, ""));
+            String body = Objects.requireNonNullElse(messageBody, "");
+            long size = MessageCodec.binaryValue(body, messageAttributes)
+                    .map(value -> (long) value.length)
+                    .orElseGet(() -> utf8Length(body));
             for (var attribute : messageAttributes.entrySet()) {
                 size += utf8Length(attribute.getKey())
                         + utf8Length(attribute.getValue().type())
@@ -70,7 +70,7 @@ record OutgoingMessage(SqsMessage message, int delaySeconds) {
             throw invalid("The message has " + sizeBytes + " bytes with its attributes, but the queue's"
                     + " MaximumMessageSize is " + queue.messageBytesMax() + ".");
         }
-        String groupId = token("MessageGroupId", request.messageGroupId());
+        String groupId = SqsParameters.token("MessageGroupId", request.messageGroupId());
         if (queue.isFifo()) {
             SqsParameters.required("MessageGroupId", groupId);
         }
@@ -90,11 +90,8 @@ record OutgoingMessage(SqsMessage message, int delaySeconds) {
                 delaySeconds);
     }
 
+    /** SQS allows only ten attributes. A record can have more headers, and a worker must be able to send them back. */
     private static void checkAttributes(Map<String, MessageAttribute> attributes) {
-        if (attributes.size() > ATTRIBUTES_MAX) {
-            throw invalid(
-                    "The message has " + attributes.size() + " attributes, but the limit is " + ATTRIBUTES_MAX + ".");
-        }
         attributes.forEach((name, attribute) -> {
             if (!MessageAttribute.isValidName(name) || name.startsWith(MessageCodec.DEAD_LETTER_PREFIX)) {
                 throw invalid("The name of a message attribute must have 1 to 256 letters, digits, hyphens,"
@@ -105,6 +102,25 @@ record OutgoingMessage(SqsMessage message, int delaySeconds) {
                 throw invalid("The message attribute '" + name + "' " + problem + ".");
             });
         });
+    }
+
+    /**
+     * Checks that an entry for a FIFO queue has both of its ids. As in SQS, a batch fails as a whole without them.
+     *
+     * @throws SqsException if one is missing
+     */
+    static void requireFifoIds(Request entry, SqsQueue queue) {
+        if (entry.messageGroupId() == null) {
+            throw invalid("The entry '" + entry.id() + "' has no MessageGroupId, which a FIFO queue requires.");
+        }
+        requireDeduplicationId(entry, queue);
+    }
+
+    private static void requireDeduplicationId(Request request, SqsQueue queue) {
+        if (request.messageDeduplicationId() == null && !queue.hasContentDeduplication()) {
+            throw invalid("The queue should either have ContentBasedDeduplication enabled or"
+                    + " MessageDeduplicationId provided explicitly.");
+        }
     }
 
     private static int delaySeconds(Request request, SqsQueue queue) {
@@ -120,7 +136,7 @@ record OutgoingMessage(SqsMessage message, int delaySeconds) {
     }
 
     private static @Nullable String deduplicationId(Request request, String body, SqsQueue queue) {
-        String id = token("MessageDeduplicationId", request.messageDeduplicationId());
+        String id = SqsParameters.token("MessageDeduplicationId", request.messageDeduplicationId());
         if (!queue.isFifo()) {
             if (id != null) {
                 throw invalid("MessageDeduplicationId is valid only for a FIFO queue, whose name ends in .fifo.");
@@ -129,21 +145,12 @@ record OutgoingMessage(SqsMessage message, int delaySeconds) {
         } else if (!queue.deduplicates()) {
             throw SqsError.UNSUPPORTED_OPERATION.exception("The topic '" + queue.name() + "' cannot deduplicate FIFO"
                     + " messages. Give it the settings " + new TreeMap<>(FifoTopics.DEDUPLICATION) + ".");
-        } else if (id == null && !queue.hasContentDeduplication()) {
-            throw invalid("The queue should either have ContentBasedDeduplication enabled or"
-                    + " MessageDeduplicationId provided explicitly.");
         }
+        requireDeduplicationId(request, queue);
         String own = id != null
                 ? id
                 : Hashing.sha256().hashString(body, StandardCharsets.UTF_8).toString();
         return queue.deduplicatesByGroup() ? request.messageGroupId() + MessageCodec.SCOPE_SEPARATOR + own : own;
-    }
-
-    private static @Nullable String token(String name, @Nullable String value) {
-        if (value != null && !TOKEN.matcher(value).matches()) {
-            throw invalid(name + " must have 1 to 128 ASCII letters, digits or punctuation marks: '" + value + "'");
-        }
-        return value;
     }
 
     /** A proxy may have added the trace header of the call, so an invalid one is ignored. */

@@ -9,10 +9,14 @@ import io.millrace.requests.share.PollRequest;
 import io.millrace.requests.share.PollResult;
 import io.millrace.requests.share.ShareApi;
 import io.millrace.requests.share.SharedPartition;
+import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletionStage;
@@ -27,16 +31,13 @@ final class ReceiveAction {
     /** The limit for the records of a response. The first record may exceed it. */
     private static final int RESPONSE_BYTES_MAX = 1 << 20;
 
-    /**
-     * {@code ReceiveRequestAttemptId} is ignored.
-     *
-     * @param attributeNames the older name of {@code MessageSystemAttributeNames}
-     */
+    /** @param attributeNames the older name of {@code MessageSystemAttributeNames} */
     record Request(
             @Nullable String queueUrl,
             @Nullable Integer maxNumberOfMessages,
             @Nullable Integer visibilityTimeout,
             @Nullable Integer waitTimeSeconds,
+            @Nullable String receiveRequestAttemptId,
             List<String> attributeNames,
             List<String> messageSystemAttributeNames,
             List<String> messageAttributeNames) {}
@@ -73,20 +74,41 @@ final class ReceiveAction {
                 Stream.concat(request.attributeNames().stream(), request.messageSystemAttributeNames().stream())
                         .toList());
         AttributeSelection custom = AttributeSelection.of(request.messageAttributeNames());
-        return queues.byUrl(request.queueUrl(), call)
-                .thenCompose(queue -> shares.poll(
-                        toPoll(request, queue),
-                        call.isDisconnected(),
-                        call.caller().withGrpcClientId("sqs"),
-                        call.memory().newReservation()))
-                .thenApply(result -> {
-                    TaskLoop.leaveIfLarge(result.messages().stream()
-                            .mapToLong(leased -> bytesOf(leased.record()))
-                            .sum());
-                    return new Response(result.messages().stream()
-                            .map(leased -> toReceived(leased, result.member().memberId(), system, custom))
-                            .toList());
-                });
+        return queues.byUrl(request.queueUrl(), call).thenCompose(queue -> {
+            PollRequest poll = toPoll(request, queue);
+            return shares.poll(
+                            poll,
+                            call.isDisconnected(),
+                            call.caller().withGrpcClientId("sqs"),
+                            call.memory().newReservation())
+                    .thenApply(result -> {
+                        if (result.isAtLeaseLimit() && poll.waitMillis() == 0 && !queue.isFifo()) {
+                            throw SqsError.OVER_LIMIT.exception("The queue '" + queue.name() + "' has reached its limit"
+                                    + " of messages in flight. Delete each message when it is processed.");
+                        }
+                        List<PollResult.Message> messages =
+                                queue.isFifo() ? retriesLast(result.messages()) : result.messages();
+                        TaskLoop.leaveIfLarge(messages.stream()
+                                .mapToLong(leased -> bytesOf(leased.record()))
+                                .sum());
+                        return new Response(messages.stream()
+                                .map(leased ->
+                                        toReceived(leased, result.member().memberId(), system, custom))
+                                .toList());
+                    });
+        });
+    }
+
+    /** As in SQS, the message groups with a retry follow the others, which a failing job then does not delay. */
+    private static List<PollResult.Message> retriesLast(List<PollResult.Message> messages) {
+        Set<@Nullable Bytes> retriedKeys = new HashSet<>();
+        messages.stream()
+                .filter(leased -> leased.deliveryCount() > 1)
+                .forEach(leased -> retriedKeys.add(leased.record().key()));
+        return messages.stream()
+                .sorted(Comparator.comparing(
+                        leased -> retriedKeys.contains(leased.record().key())))
+                .toList();
     }
 
     private static long bytesOf(StoredRecord record) {
@@ -115,7 +137,8 @@ final class ReceiveAction {
                 visibilityTimeout == null
                         ? OptionalInt.empty()
                         : OptionalInt.of(SettleActions.leaseMillis(visibilityTimeout)),
-                QueueGroups.defaults(queue.name()));
+                QueueGroups.defaults(queue.name()),
+                Optional.ofNullable(request.receiveRequestAttemptId()).filter(id -> queue.isFifo() && !id.isEmpty()));
     }
 
     private static Received toReceived(

@@ -76,6 +76,9 @@ final class SendActions {
     private CompletionStage<SqsBatch.Response<Sent>> sendMessageBatch(BatchRequest request, SqsCall call) {
         return queues.byUrl(request.queueUrl(), call).thenCompose(queue -> {
             SqsBatch.check(request.entries());
+            if (queue.isFifo()) {
+                request.entries().forEach(entry -> OutgoingMessage.requireFifoIds(entry, queue));
+            }
             long sizeBytes = request.entries().stream()
                     .mapToLong(OutgoingMessage.Request::sizeBytes)
                     .sum();

@@ -88,8 +88,8 @@ final class SettleActions {
                 }));
     }
 
-    /** @param wasHeld completes with false if the lease had already ended */
-    private record PendingSettlement(Settlement settlement, CompletableFuture<Boolean> wasHeld) {}
+    /** @param hasApplied completes with false if the receipt handle no longer allows the action */
+    private record PendingSettlement(Settlement settlement, CompletableFuture<Boolean> hasApplied) {}
 
     /** The settlements of one call. Those of the messages from one ReceiveMessage call take one command. */
     private final class Settlements {
@@ -102,11 +102,17 @@ final class SettleActions {
             this.call = call;
         }
 
-        /** As in SQS, an outdated handle causes no error, although it may have no effect. */
+        /** As in SQS, a handle that has no effect causes an error only in a FIFO queue. */
         CompletionStage<Void> delete(Request request) {
             ReceiptHandle handle = handleOf(request);
             return add(handle, handle.newSettlement(queue.name()).setAction(Settlement.Action.ACKNOWLEDGE))
-                    .thenAccept(wasHeld -> {});
+                    .thenAccept(hasApplied -> {
+                        if (!hasApplied && queue.isFifo()) {
+                            throw SqsParameters.invalid(
+                                    "The receipt handle has expired, so the message was not deleted."
+                                            + " Raise the VisibilityTimeout, or extend it while the message is processed.");
+                        }
+                    });
         }
 
         /** The timeout 0 asks for the end of the lease, so it also succeeds if the lease has already ended. */
@@ -119,11 +125,11 @@ final class SettleActions {
             Settlement.Builder renewal = handle.newSettlement(queue.name())
                     .setAction(Settlement.Action.RENEW)
                     .setLeaseMillis(leaseMillis(seconds));
-            return add(handle, renewal).thenAccept(wasHeld -> {
-                if (!wasHeld && seconds > 0) {
-                    throw SqsError.MESSAGE_NOT_INFLIGHT.exception("The message is not in flight with this receipt"
-                            + " handle. It was deleted, its visibility timeout has expired,"
-                            + " or another user received it.");
+            return add(handle, renewal).thenAccept(hasApplied -> {
+                if (!hasApplied && seconds > 0) {
+                    // SQS has no code of its own for this error, so applications look for the first sentence.
+                    throw SqsParameters.invalid("Message does not exist or is not available for visibility timeout"
+                            + " change. It is gone, another user has received it, or its receipt handle has expired.");
                 }
             });
         }
@@ -136,12 +142,12 @@ final class SettleActions {
                             "The queue '" + queue.name() + "' did not issue the receipt handle '" + text + "'."));
         }
 
-        /** The stage completes after {@link #start}, with whether the lease was still held. */
+        /** The stage completes after {@link #start}, with whether the settlement has applied. */
         private CompletionStage<Boolean> add(ReceiptHandle handle, Settlement.Builder settlement) {
             var pending = new PendingSettlement(settlement.build(), new CompletableFuture<>());
             byMember.computeIfAbsent(handle.memberId(), absent -> new ArrayList<>())
                     .add(pending);
-            return pending.wasHeld();
+            return pending.hasApplied();
         }
 
         void start() {
@@ -152,7 +158,7 @@ final class SettleActions {
                         .thenCompose(all -> shares.settlePolled(queue.name(), memberId.toString(), all, call.caller()))
                         .thenAccept(failures -> complete(pending, failures))
                         .exceptionally(thrown -> {
-                            pending.forEach(each -> each.wasHeld().completeExceptionally(thrown));
+                            pending.forEach(each -> each.hasApplied().completeExceptionally(thrown));
                             return null;
                         });
             });
@@ -161,14 +167,14 @@ final class SettleActions {
 
     private static void complete(List<PendingSettlement> pending, List<SettlementError> failures) {
         for (SettlementError failure : failures) {
-            CompletableFuture<Boolean> wasHeld = pending.get(failure.index()).wasHeld();
+            CompletableFuture<Boolean> hasApplied = pending.get(failure.index()).hasApplied();
             ApiError error = failure.error();
             if (error instanceof GroupError.LeaseExpired || error instanceof GroupError.UnknownGroup) {
-                wasHeld.complete(false);
+                hasApplied.complete(false);
             } else {
-                wasHeld.completeExceptionally(error.asException());
+                hasApplied.completeExceptionally(error.asException());
             }
         }
-        pending.forEach(each -> each.wasHeld().complete(true)); // No effect on those that have failed.
+        pending.forEach(each -> each.hasApplied().complete(true)); // No effect on those that have failed.
     }
 }

@@ -16,7 +16,6 @@ enum SqsError {
     INVALID_CLIENT_TOKEN_ID(403, "InvalidClientTokenId", "InvalidClientTokenId"),
     INVALID_MESSAGE_CONTENTS(400, "InvalidMessageContents", "InvalidMessageContents"),
     INVALID_PARAMETER_VALUE(400, "InvalidParameterValueException", "InvalidParameterValue"),
-    MESSAGE_NOT_INFLIGHT(400, "MessageNotInflight", "AWS.SimpleQueueService.MessageNotInflight"),
     MISSING_ACTION(400, "MissingAction", "MissingAction"),
     MISSING_PARAMETER(400, "MissingRequiredParameterException", "MissingParameter"),
     OVER_LIMIT(403, "OverLimit", "OverLimit"),

@@ -24,6 +24,14 @@ final class SqsParameters {
         return value;
     }
 
+    /** Returns an optional parameter that must be a {@linkplain MessageText#isToken token}. */
+    static @Nullable String token(String name, @Nullable String value) {
+        if (value != null && !MessageText.isToken(value)) {
+            throw invalid(name + " must have 1 to 128 ASCII letters, digits or punctuation marks: '" + value + "'");
+        }
+        return value;
+    }
+
     /** Returns the number of queues in a page of a listing. */
     static int pageSize(@Nullable Integer maxResults) {
         return maxResults == null ? PAGE_SIZE_MAX : inRange("MaxResults", maxResults, 1, PAGE_SIZE_MAX);

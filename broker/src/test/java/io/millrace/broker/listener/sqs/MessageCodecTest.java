@@ -2,6 +2,7 @@ package io.millrace.broker.listener.sqs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
@@ -10,6 +11,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class MessageCodecTest {
     private static final Bytes NOT_TEXT = Bytes.wrap(new byte[] {(byte) 0xff, 0});
@@ -46,6 +49,20 @@ class MessageCodecTest {
                 .isEqualTo(message);
     }
 
+    @ParameterizedTest
+    @CsvSource({"/wA=, ff00", "/wA, 2f7741", "YQ==, 59513d3d", "?, 3f"})
+    void markedBodyIsDecodedOnlyIfItIsReceivedUnchanged(String body, String valueInHex) {
+        var marker = Map.of(MessageCodec.ENCODING_ATTRIBUTE, MessageAttribute.text("base64"));
+        SqsMessage message = new SqsMessage("id", body, marker, null, null, null, "alice", 5L);
+
+        Record record = MessageCodec.encode(message, 1);
+
+        assertThat(record.getValue()).isEqualTo(ByteString.fromHex(valueInHex));
+        assertThat(MessageCodec.decode(stored(record), 1, 0))
+                .usingRecursiveComparison()
+                .isEqualTo(message);
+    }
+
     @Test
     void fifoMessageKeepsItsIdsAsADeadLetter() {
         Record record = MessageCodec.encode(new SqsMessage(null, "x", Map.of(), "g", null, null, null, null), 1);
@@ -71,6 +88,9 @@ class MessageCodecTest {
                 header("no name", "x"),
                 header("empty", ""),
                 new Header("null", null),
+                header("sqs:message-id", "not a token"),
+                header("sqs:deduplication-id", "x".repeat(129)),
+                header("sqs:trace-header", "x".repeat(1_025)),
                 header("lie", "x"),
                 header("sqs:type:lie", "Number"));
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import com.google.protobuf.ByteString;
 import io.millrace.protocol.v1.AlterShareGroupRequest;
+import io.millrace.protocol.v1.DescribeShareGroupRequest;
 import io.millrace.protocol.v1.ListShareGroupsRequest;
 import io.millrace.protocol.v1.QueueServiceGrpc;
 import io.millrace.protocol.v1.Record;
@@ -30,14 +31,13 @@ import software.amazon.awssdk.services.sqs.model.BatchResultErrorEntry;
 import software.amazon.awssdk.services.sqs.model.ChangeMessageVisibilityBatchRequestEntry;
 import software.amazon.awssdk.services.sqs.model.DeleteMessageBatchRequestEntry;
 import software.amazon.awssdk.services.sqs.model.Message;
-import software.amazon.awssdk.services.sqs.model.MessageNotInflightException;
 import software.amazon.awssdk.services.sqs.model.ReceiptHandleIsInvalidException;
 import software.amazon.awssdk.services.sqs.model.ReceiveMessageRequest;
 
 /** Tests receiving, deleting and changing the visibility of messages that a native producer has written. */
 @Tag("slow")
 class ReceiveActionTest extends SqsTestBase {
-    private static final String NOT_IN_FLIGHT = "AWS.SimpleQueueService.MessageNotInflight";
+    private static final String INVALID = "InvalidParameterValue";
     private static final int HOUR_SECONDS = 3_600;
 
     private static List<Message> receive(String queue, Consumer<ReceiveMessageRequest.Builder> options) {
@@ -145,11 +145,9 @@ class ReceiveActionTest extends SqsTestBase {
                         "ApproximateFirstReceiveTimestamp",
                         first.attributesAsStrings().get("ApproximateFirstReceiveTimestamp"));
 
-        delete(queue, first); // An outdated handle has no effect.
-        Message third = receive(queue, request -> request.visibilityTimeout(0)).get(0);
-        delete(queue, third);
-        delete(queue, third);
+        delete(queue, first);
         assertThat(receiveWithoutWait(queue)).isEmpty();
+        delete(queue, second);
     }
 
     /** Otherwise a job that takes longer than its visibility timeout would repeat for as long as a worker is idle. */
@@ -161,7 +159,7 @@ class ReceiveActionTest extends SqsTestBase {
 
         delete(queue, first);
 
-        assertFails(NOT_IN_FLIGHT, () -> changeVisibility(queue, second, 10));
+        assertFails(INVALID, () -> changeVisibility(queue, second, 10));
         changeVisibility(queue, second, 0);
         assertThat(receiveWithoutWait(queue)).isEmpty();
     }
@@ -177,12 +175,130 @@ class ReceiveActionTest extends SqsTestBase {
         changeVisibility(queue, first, 0); // The retry of an SDK.
         Message second = receiveWithoutWait(queue).get(0);
         changeVisibility(queue, first, 0);
-        assertThat(assertFails(NOT_IN_FLIGHT, () -> changeVisibility(queue, first, 10)))
-                .isInstanceOf(MessageNotInflightException.class);
+        changeVisibility(queue, first, 10);
         assertThat(receiveWithoutWait(queue)).isEmpty();
 
         changeVisibility(queue, second, 1);
         assertThat(deliveries(receive(queue))).containsExactly("job#3");
+    }
+
+    @Test
+    void lateChangeOfTheVisibilityHidesTheMessageAgain() {
+        String queue = queueWith("job");
+        Message late = receive(queue, request -> request.visibilityTimeout(0)).get(0);
+
+        changeVisibility(queue, late, HOUR_SECONDS);
+        assertThat(receiveWithoutWait(queue)).isEmpty();
+
+        changeVisibility(queue, late, 0);
+        assertThat(deliveries(receive(queue))).containsExactly("job#2");
+    }
+
+    @Test
+    void fifoHandleExpiresWithItsVisibilityTimeout() {
+        String queue = "expiring.fifo";
+        create(queue, 1, 1);
+        produce(queue, keyed("a", "job"));
+        Message first = receive(queue, request -> request.visibilityTimeout(0)).get(0);
+        assertThat(assertFails(INVALID, () -> delete(queue, first)))
+                .hasMessageContaining("The receipt handle has expired");
+        assertFails(INVALID, () -> changeVisibility(queue, first, 10));
+
+        Message second = receive(queue).get(0);
+        assertFails(INVALID, () -> delete(queue, first));
+
+        delete(queue, second);
+        delete(queue, second); // The retry of an SDK.
+        delete(queue, first);
+        assertThat(receiveWithoutWait(queue)).isEmpty();
+    }
+
+    @Test
+    void repeatedAttemptGetsTheSameFifoMessagesAndHandles() {
+        String queue = "attempts.fifo";
+        create(queue, 1, 1);
+        produce(queue, keyed("a", "a1"), keyed("a", "a2"), keyed("b", "b1"));
+        Consumer<ReceiveMessageRequest.Builder> attempt =
+                request -> request.maxNumberOfMessages(2).receiveRequestAttemptId("one");
+        List<Message> lost = receive(queue, attempt);
+
+        assertThat(receive(queue, attempt)).hasSize(2).isEqualTo(lost);
+
+        lost.forEach(message -> delete(queue, message));
+        assertThat(deliveries(receive(queue, attempt))).containsExactly("b1#1");
+    }
+
+    @Test
+    void fifoGroupWithARetryComesLastInItsResponse() {
+        String queue = "retried.fifo";
+        create(queue, 1, 1);
+        produce(queue, keyed("a", "a1"), keyed("a", "a2"), keyed("b", "b1"));
+        receive(queue, request -> request.maxNumberOfMessages(1).visibilityTimeout(0));
+
+        assertThat(deliveries(receive(queue))).containsExactly("b1#1", "a1#2", "a2#1");
+    }
+
+    @Test
+    void messageGroupsOfAStandardQueueTakeTurnsButTheKeysOfOtherProducersDoNot() {
+        String queue = newTopic(1);
+        produce(queue, keyed("a", "a1"), keyed("a", "a2"), keyed("b", "b1"));
+        assertThat(deliveries(receive(queue, request -> request.maxNumberOfMessages(2))))
+                .containsExactly("a1#1", "a2#1");
+        receive(queue);
+
+        for (String group : List.of("noisy", "noisy", "noisy", "noisy", "quiet")) {
+            sqs.sendMessage(
+                    request -> request.queueUrl(urlOf(queue)).messageBody(group).messageGroupId(group));
+        }
+        sqs.sendMessage(request -> request.queueUrl(urlOf(queue)).messageBody("none"));
+        var describe = DescribeShareGroupRequest.newBuilder().setGroup(queue).build();
+        var groups = QueueServiceGrpc.newBlockingStub(broker.channel());
+        Await.until(
+                "all three are scanned",
+                () -> groups.describeShareGroup(describe).getLargestKeysCount() == 3
+                        && groups.describeShareGroup(describe).getLargestKeysList().stream()
+                                        .mapToLong(key -> key.getBacklog())
+                                        .sum()
+                                == 9);
+
+        assertThat(receive(queue, request -> request.maxNumberOfMessages(3)))
+                .map(Message::body)
+                .containsExactlyInAnyOrder("noisy", "quiet", "none");
+        assertThat(groups.describeShareGroup(describe).getExpressionFailuresList())
+                .isEmpty();
+    }
+
+    @Test
+    void deadLetterWithAnyHeadersCanBeSentAgain() {
+        String queue = newTopic(1);
+        String deadLetters = newTopicWith(Map.of("errors.deadletterqueue.group.enable", "true"));
+        configure(queue, Map.of("max.retries", "0", "dead.letter.topic", deadLetters, "dead.letter.headers", "true"));
+        byte[] binary = new byte[900_000]; // Its Base64 form is larger than any message.
+        Record record = withHeaders(
+                Record.newBuilder().setValue(ByteString.copyFrom(binary)).build(),
+                "größe",
+                "1",
+                "AWS.x",
+                "1",
+                "a b",
+                "1");
+        for (int i = 0; i < 20; i++) {
+            record = withHeaders(record, "h" + i, "value");
+        }
+        produce(queue, record);
+        Consumer<ReceiveMessageRequest.Builder> all =
+                request -> request.waitTimeSeconds(20).messageAttributeNames("All");
+        receive(queue, request -> request.visibilityTimeout(0));
+        Message dead = receive(deadLetters, all).get(0);
+
+        sqs.sendMessage(request ->
+                request.queueUrl(urlOf(queue)).messageBody(dead.body()).messageAttributes(dead.messageAttributes()));
+
+        Message again = receive(queue, all).get(0);
+        assertThat(again.messageAttributes()).hasSize(22).isEqualTo(dead.messageAttributes());
+        assertThat(again.md5OfBody()).isEqualTo(dead.md5OfBody());
+        assertThat(messages.fetch(fetch(queue, 0, 1).build()).getRecords(0).getValue())
+                .isEqualTo(record.getValue());
     }
 
     @Test
@@ -399,7 +515,7 @@ class ReceiveActionTest extends SqsTestBase {
                         change("c", handles.get(2), 0)));
         assertThat(changed.failed())
                 .extracting(BatchResultErrorEntry::id, BatchResultErrorEntry::code)
-                .containsExactly(tuple("b", NOT_IN_FLIGHT), tuple("long", "InvalidParameterValue"));
+                .containsExactly(tuple("b", INVALID), tuple("long", INVALID));
         assertThat(deliveries(receive(queue))).containsExactly("c#2");
     }
 
@@ -427,7 +543,7 @@ class ReceiveActionTest extends SqsTestBase {
                         request -> request.maxNumberOfMessages(11),
                         request -> request.waitTimeSeconds(21),
                         request -> request.visibilityTimeout(-1))
-                .forEach(options -> assertFails("InvalidParameterValue", () -> receive(queue, options)));
+                .forEach(options -> assertFails(INVALID, () -> receive(queue, options)));
 
         assertFails("AWS.SimpleQueueService.NonExistentQueue", () -> receive("missing"));
         assertThat(assertFails("ReceiptHandleIsInvalid", () -> delete(newTopic(1), message)))

@@ -281,6 +281,16 @@ class SendActionsTest extends SqsTestBase {
                 .hasMessageContaining("deduplication.header");
     }
 
+    @Test
+    void fifoBatchFailsAsAWholeIfAnEntryLacksAnId() {
+        String queue = newFifoQueue(1, Map.of());
+        var valid = entry("a", "x").messageGroupId("g").messageDeduplicationId("a");
+
+        assertFails(INVALID, () -> sendBatch(queue, valid, entry("b", "x").messageGroupId("g")));
+        assertFails(INVALID, () -> sendBatch(queue, valid, entry("b", "x").messageDeduplicationId("b")));
+        assertThat(stored(queue, 0)).isEmpty();
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"0", "1"})
     void fifoBatchKeepsTheOrderOfEachGroupAndDropsRepeatedContent(String delaySeconds) {

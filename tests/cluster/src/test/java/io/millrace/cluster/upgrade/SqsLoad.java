@@ -129,7 +129,8 @@ final class SqsLoad {
                         .build();
                 HttpResponse<String> response = http.send(request, HttpResponse.BodyHandlers.ofString());
                 if (response.statusCode() < 500 && !response.body().contains("Throttl")) {
-                    if (response.statusCode() != 200) {
+                    // A restart can delay a deletion beyond the timeout. The FIFO queue then delivers the job again.
+                    if (response.statusCode() != 200 && !response.body().contains("The receipt handle has expired")) {
                         problems.add(action + " on broker " + broker + ": " + response.body());
                     }
                     return JSON.readTree(response.body());

@@ -167,6 +167,9 @@ final class ShareGroup {
     void onResult(ShareResult result) {
         switch (result) {
             case ShareResult.Scanned scanned -> {
+                if (scanned.hasMessageGroups()) {
+                    FairQueues.onMessageGroup(state); // If the setting changes, the planner repeats the scan.
+                }
                 long lastSequence = state.lastSequence();
                 scans.onScanned(scanned);
                 expiry.onTracked(lastSequence);

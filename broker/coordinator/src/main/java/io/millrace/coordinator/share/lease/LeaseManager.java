@@ -35,7 +35,6 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
@@ -55,8 +54,7 @@ import java.util.function.Predicate;
  * <p>An AVAILABLE or DELAYED message also fails when its time to live ends. A consumer sees a lease only after its
  * commit, so a new coordinator cannot give the message, or the next one of its key, to a second consumer.
  *
- * <p>A <i>poll</i> is a request without a session (docs/dev/queues.md#polls). It may still acknowledge a message
- * that has become AVAILABLE or DELAYED after its lease.
+ * <p>A <i>poll</i> is a request without a session (docs/dev/queues.md#polls). {@link PollLeases} has its rules.
  *
  * <p>Stored member ids include the principal; see {@link ShareContext#memberKey}.
  */
@@ -76,9 +74,6 @@ public final class LeaseManager {
 
     /** From this delivery count on, a postponed delivery repeats its count, so that the count cannot overflow. */
     private static final int POSTPONED_COUNT_MAX = 1 << 30;
-
-    /** How often the remaining time of a poll's lease is stored. A failover extends the lease by about this much. */
-    private static final long STORE_REMAINING_MILLIS = 300_000;
 
     /** With unlimited retries, the delivery count stops here, so that it cannot overflow. */
     private static final int DELIVERY_COUNT_MAX = 2_000_000_000;
@@ -102,6 +97,7 @@ public final class LeaseManager {
     private final CircuitBreaker breaker;
     private final LastAttempts lastAttempts;
     private final RescanControl rescans;
+    private final PollLeases polls;
 
     public final WaitingRequests waiters;
     private final ReadFailures readFailures = new ReadFailures();
@@ -127,13 +123,15 @@ public final class LeaseManager {
         this.breaker = breaker;
         this.lastAttempts = new LastAttempts(state, context);
         this.waiters = new WaitingRequests(state, context);
+        this.polls = new PollLeases(state, context, () -> allowance() > 0);
     }
 
     /** Leases messages. If there are none and the request may wait, it gets the next ones in {@link #serveWaiters}. */
     public ShareReply.Acquired acquire(Acquire command, boolean mayWait) {
         LeaseRequest request = LeaseRequest.of(context.memberKey(command.getMemberId()), command);
-        if (command.hasPoll() && state.index().holdsLeases(request.memberId())) {
-            return repeatLeases(request);
+        List<MessageRange> repeated = polls.repeat(request);
+        if (!repeated.isEmpty()) {
+            return acquiredAgain(request, repeated);
         }
         // A replaced request returns only when its wait times out. Otherwise, two streams of one member would replace
         // each other's requests in a busy loop.
@@ -153,13 +151,7 @@ public final class LeaseManager {
         return acquired;
     }
 
-    /**
-     * Returns the leases of a poll whose reply was lost, for example in a failover. They would otherwise hide their
-     * messages for up to 12 hours.
-     */
-    private ShareReply.Acquired repeatLeases(LeaseRequest request) {
-        List<MessageRange> held =
-                state.index().leasedBy(request.memberId()).stream().sorted().toList();
+    private ShareReply.Acquired acquiredAgain(LeaseRequest request, List<MessageRange> held) {
         Map<MessageRange, List<MessageRange>> byOldestOfKey = new TreeMap<>();
         held.forEach(range -> byOldestOfKey
                 .computeIfAbsent(state.index().oldestWithKeyOf(range), absent -> new ArrayList<>())
@@ -182,22 +174,9 @@ public final class LeaseManager {
         }
     }
 
-    /**
-     * Stores the remaining time of the polls' long leases, because a new coordinator starts each timer with the stored
-     * duration. A stored end time would need no writes, but a step of the clock would shorten the lease.
-     */
+    /** See {@link PollLeases#storeRemainingTimes}. */
     public void storeRemainingTimes() {
-        long nowMillis = context.nowMillis();
-        List<MessageRange> stale = state.ranges.stream()
-                .filter(range -> range.delivery().getIsPolled()
-                        && range.leasedAtMillis() + STORE_REMAINING_MILLIS <= nowMillis
-                        && range.dueMillis() > nowMillis)
-                .limit(EXPIRIES_PER_EVENT_MAX)
-                .toList();
-        for (MessageRange range : stale) {
-            int remainingMillis = (int) (range.dueMillis() - nowMillis);
-            state.transition(List.of(range), it -> it.delivery().toBuilder().setLeaseMillis(remainingMillis));
-        }
+        polls.storeRemainingTimes();
     }
 
     /**
@@ -300,8 +279,7 @@ public final class LeaseManager {
                 .setMemberId(request.memberId())
                 .setSessionId(request.command().getSessionId())
                 .setRequestId(request.command().getRequestId())
-                .setLeaseMillis(Math.max(
-                        request.leaseMillis(state.settings()), request.command().getLeaseMillisMin()));
+                .setLeaseMillis(request.grantedMillis(state.settings()));
         if (!request.command().hasPoll()) {
             return lease;
         }
@@ -325,7 +303,8 @@ public final class LeaseManager {
             LeaseRequest request, List<MessageRange> chosen, List<List<MessageRange>> keyRuns) {
         var acquired = ShareReply.Acquired.newBuilder()
                 .setLeaseMillis(request.leaseMillis(state.settings()))
-                .setReadCommitted(state.settings().readCommitted());
+                .setReadCommitted(state.settings().readCommitted())
+                .setIsAtLeaseLimit(state.index().leaseCount() >= context.limits.inFlightMax());
 
         Set<MessageRange> inKeyRuns = new HashSet<>();
         for (List<MessageRange> keyRun : keyRuns) {
@@ -552,6 +531,7 @@ public final class LeaseManager {
                 if (!earlier.contains(new Receipt(
                         action.getAction().name(), action.getDeliveryCount(), partitionOf(action), offset))) {
                     failed.addOffsets(offset);
+                    failed.setHasUnfinished(failed.getHasUnfinished() || polls.isUnfinished(action, offset));
                 }
             }
             if (held.isExact()) {
@@ -637,16 +617,15 @@ public final class LeaseManager {
             if (range != null && range.equals(previous)) {
                 continue;
             }
-            if (range != null && maySettle(memberId, action, range.delivery())) {
+            if (range == null || !maySettle(memberId, action, range.delivery())) {
+                range = polls.findEnded(memberId, action, action.getOffsets(i));
+            }
+            if (range != null) {
                 ranges.add(range);
                 previous = range;
             } else {
                 otherOffsets.add(action.getOffsets(i));
             }
-        }
-        if (!otherOffsets.isEmpty()
-                && (action.getAction() == Action.ACKNOWLEDGE || action.getAction() == Action.LOST)) {
-            moveEndedLeases(memberId, action, otherOffsets, ranges);
         }
         if (action.getAction() == Action.ACKNOWLEDGE && state.settings().keyOrdered()) {
             for (MessageRange successor : KeyRuns.outOfOrder(ranges, state.index())) {
@@ -658,12 +637,6 @@ public final class LeaseManager {
         return new Held(ranges, ascends && named > 0 && named == MessageRange.countMessages(ranges), otherOffsets);
     }
 
-    /**
-     * Returns whether an action applies to a lease. Besides the holder, an earlier poll of the same principal may
-     * acknowledge the lease of a poll. A poll is not renewed automatically, so a job that takes longer than its lease
-     * would otherwise repeat for as long as another worker is idle. With key order, that would let the next message of
-     * the key start while the holder still processes this one.
-     */
     private boolean maySettle(String memberId, LeaseAction action, StoredDelivery lease) {
         int count = action.getDeliveryCount();
         if (lease.getMemberId().equals(memberId)) {
@@ -672,28 +645,7 @@ public final class LeaseManager {
                     && action.getRequestId() != lease.getRequestId();
             return !isOfOtherRequest && (count == 0 || count == lease.getCount());
         }
-        return action.getIsPolled()
-                && lease.getIsPolled()
-                && action.getAction() == Action.ACKNOWLEDGE
-                && !state.settings().keyOrdered()
-                && count < lease.getCount()
-                && context.memberKey(ShareContext.memberIdOf(lease.getMemberId()))
-                        .equals(lease.getMemberId());
-    }
-
-    /** Removes the offsets that a poll may finish after its leases, and adds their ranges to the held ones. */
-    private void moveEndedLeases(String memberId, LeaseAction action, List<Long> offsets, Set<MessageRange> held) {
-        Map<Long, MessageRange> ended = new HashMap<>();
-        for (MessageRange range : state.index().endedLeasesOf(memberId)) {
-            // The count is lower than that of the delivery if the circuit breaker was open when the lease ended.
-            if (range.partition().equals(partitionOf(action))
-                    && (action.getDeliveryCount() == 0
-                            || action.getDeliveryCount() >= range.delivery().getCount())) {
-                range.messages.forEach(message -> ended.put(message.getOffset(), range));
-            }
-        }
-        offsets.stream().map(ended::get).filter(Objects::nonNull).forEach(held::add);
-        offsets.removeIf(ended::containsKey);
+        return polls.appliesToLaterPoll(action, lease);
     }
 
     /**
@@ -715,7 +667,7 @@ public final class LeaseManager {
         }
     }
 
-    private static PartitionKey partitionOf(LeaseAction action) {
+    static PartitionKey partitionOf(LeaseAction action) {
         return CommonMessages.decode(action.getPartition());
     }
 
@@ -759,12 +711,16 @@ public final class LeaseManager {
                 state.transition(held, message -> failed(message, reason.isEmpty() ? "rejected" : reason));
                 breaker.record(true, held);
             }
-            // Writing the LEASED state again restarts the timer of the lease.
-            case RENEW ->
-                state.transition(
-                        held,
-                        message -> message.delivery().toBuilder()
-                                .setLeaseMillis(renewedMillis(message.delivery(), action, kafka)));
+            case RENEW -> {
+                if (action.getIsPolled()) {
+                    polls.renew(memberId, action, held);
+                } else { // Writing the LEASED state again restarts the timer of the lease.
+                    state.transition(
+                            held,
+                            message -> message.delivery().toBuilder()
+                                    .setLeaseMillis(renewedMillis(message.delivery(), action, kafka)));
+                }
+            }
             case RETURN -> returnUncounted(held);
             case POSTPONE -> postpone(held, action.getDelayMillis());
             case UNREADABLE -> {

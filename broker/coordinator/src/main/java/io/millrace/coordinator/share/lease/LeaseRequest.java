@@ -53,6 +53,11 @@ record LeaseRequest(String memberId, Acquire command, Selection selection) {
         return command.getPoll().hasLeaseMillis() ? command.getPoll().getLeaseMillis() : settings.pollLeaseMillis();
     }
 
+    /** Returns the duration that is stored for its new leases, which includes the time to send their messages. */
+    int grantedMillis(ShareSettings settings) {
+        return Math.max(leaseMillis(settings), command.getLeaseMillisMin());
+    }
+
     /**
      * Returns whether this request shows that the sender has given up an earlier one of the same member. That happens
      * when the consumer has moved to another broker, or when its broker sends a request again.

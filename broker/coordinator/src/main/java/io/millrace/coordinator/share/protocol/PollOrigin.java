@@ -31,6 +31,11 @@ public record PollOrigin(int hostHash, int port) implements Comparable<PollOrigi
         return ((long) (random | 1) << 48) | (Integer.toUnsignedLong(hostHash) << 16) | port;
     }
 
+    /** Returns an id that names this connection, but that none of its requests has, because its random bits are even. */
+    public long idOfNoRequest() {
+        return requestId(0) + (1L << 48);
+    }
+
     @Override
     public int compareTo(PollOrigin other) {
         return Long.compare(requestId(0), other.requestId(0));

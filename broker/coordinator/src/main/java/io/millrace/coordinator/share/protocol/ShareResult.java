@@ -15,6 +15,7 @@ public sealed interface ShareResult extends Effect.Result {
      *
      * @param messages in the order of the log, without sequences and delivery states
      * @param failures in the order of the log
+     * @param hasMessageGroups whether an SQS client has sent one of the messages with a {@code MessageGroupId}
      */
     record Scanned(
             String group,
@@ -22,11 +23,12 @@ public sealed interface ShareResult extends Effect.Result {
             List<StoredShareMessage> messages,
             long nextOffset,
             long logStartOffset,
-            List<ExpressionFailure> failures)
+            List<ExpressionFailure> failures,
+            boolean hasMessageGroups)
             implements ShareResult {
         public Scanned(
                 String group, long effectId, List<StoredShareMessage> messages, long nextOffset, long logStartOffset) {
-            this(group, effectId, messages, nextOffset, logStartOffset, List.of());
+            this(group, effectId, messages, nextOffset, logStartOffset, List.of(), false);
         }
     }
 

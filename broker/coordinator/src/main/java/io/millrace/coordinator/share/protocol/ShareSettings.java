@@ -408,6 +408,10 @@ public record ShareSettings(
         return changes.containsKey(PAUSED) ? "false".equals(changes.get(PAUSED)) : reset.contains(PAUSED);
     }
 
+    public boolean hasSqsDefaults() {
+        return "sqs".equals(values.get(DEFAULTS.name()));
+    }
+
     /** Returns whether the group has priorities or fairness keys. */
     public boolean classifies() {
         return !classification.isEmpty();

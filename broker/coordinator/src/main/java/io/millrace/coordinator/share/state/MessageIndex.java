@@ -57,7 +57,8 @@ public final class MessageIndex {
     /** The tracked messages of each key hash, by sequence. Empty without key ordering. */
     private final Map<Long, ArrayDeque<MessageRange>> byKey = new HashMap<>();
 
-    private final Map<String, Set<MessageRange>> endedLeasesByMember = new HashMap<>();
+    /** The ranges that a poll may still settle, although their leases have ended, under each of their offsets. */
+    private final Map<PartitionKey, MessageMap> endedLeases = new HashMap<>();
 
     private final ShareSettings settings;
     private long nextRetryNumber = 1;
@@ -88,9 +89,10 @@ public final class MessageIndex {
         return leasesByMember.getOrDefault(memberId, Set.of());
     }
 
-    /** Returns the messages that a poll may still acknowledge, although its leases have ended. */
-    public Collection<MessageRange> endedLeasesOf(String memberId) {
-        return endedLeasesByMember.getOrDefault(memberId, Set.of());
+    /** Returns the range at an offset that a poll may still settle, although its lease has ended, or null. */
+    public @Nullable MessageRange endedLeaseAt(PartitionKey partition, long offset) {
+        MessageMap byOffset = endedLeases.get(partition);
+        return byOffset == null ? null : byOffset.get(offset);
     }
 
     public int leaseCount() {
@@ -211,9 +213,7 @@ public final class MessageIndex {
                 ? Long.MAX_VALUE
                 : Math.min(message.stored.getTimestampMillis(), Long.MAX_VALUE / 2) + settings.ttlMillis();
         if (message.acceptsLateAcknowledgement()) {
-            endedLeasesByMember
-                    .computeIfAbsent(message.delivery.getMemberId(), absent -> new LinkedHashSet<>())
-                    .add(message);
+            putByOffsets(endedLeases, message);
         }
         switch (message.status()) {
             case AVAILABLE -> {
@@ -255,7 +255,7 @@ public final class MessageIndex {
     private void unlink(MessageRange message) {
         timers.schedule(message, Long.MAX_VALUE);
         if (message.acceptsLateAcknowledgement()) {
-            remove(endedLeasesByMember, message.delivery.getMemberId(), message);
+            removeByOffsets(endedLeases, message);
         }
         switch (message.status()) {
             case AVAILABLE -> setDeliverable(message, false);
@@ -279,10 +279,7 @@ public final class MessageIndex {
     }
 
     private void addLease(MessageRange range) {
-        MessageMap byOffset = leases.computeIfAbsent(range.partition(), absent -> new MessageMap());
-        for (int i = 0; i < range.size(); i++) {
-            byOffset.put(range.messages.get(i).getOffset(), range);
-        }
+        putByOffsets(leases, range);
         leasesByMember
                 .computeIfAbsent(range.delivery.getMemberId(), absent -> new LinkedHashSet<>())
                 .add(range);
@@ -290,13 +287,7 @@ public final class MessageIndex {
     }
 
     private void removeLease(MessageRange range) {
-        MessageMap byOffset = leasesOf(range.partition());
-        for (int i = 0; i < range.size(); i++) {
-            byOffset.delete(range.messages.get(i).getOffset());
-        }
-        if (byOffset.isEmpty()) {
-            leases.remove(range.partition());
-        }
+        removeByOffsets(leases, range);
         remove(leasesByMember, range.delivery.getMemberId(), range);
         countLease(range, -1);
     }
@@ -308,6 +299,26 @@ public final class MessageIndex {
             lastAttemptsByMember.merge(
                     range.delivery.getMemberId(), sign, (old, added) -> old + added == 0 ? null : old + added);
         }
+    }
+
+    private static void putByOffsets(Map<PartitionKey, MessageMap> maps, MessageRange range) {
+        MessageMap byOffset = maps.computeIfAbsent(range.partition(), absent -> new MessageMap());
+        for (int i = 0; i < range.size(); i++) {
+            byOffset.put(range.messages.get(i).getOffset(), range);
+        }
+    }
+
+    /** A redriven message has the offset of its original, and may have replaced the range. */
+    private static void removeByOffsets(Map<PartitionKey, MessageMap> maps, MessageRange range) {
+        maps.computeIfPresent(range.partition(), (partition, byOffset) -> {
+            for (int i = 0; i < range.size(); i++) {
+                long offset = range.messages.get(i).getOffset();
+                if (range.equals(byOffset.get(offset))) {
+                    byOffset.delete(offset);
+                }
+            }
+            return byOffset.isEmpty() ? null : byOffset;
+        });
     }
 
     private static <K> void put(Map<K, NavigableSet<MessageRange>> sets, K key, MessageRange message) {

@@ -643,7 +643,10 @@ public final class ShareGroupState {
                         ? isNextOfKey(message, delivery)
                         : next == Status.DELAYED || next == Status.FAILED;
             case LEASED -> next != Status.WRITING && next != Status.FINISHED;
-            case DELAYED -> next == Status.AVAILABLE || next == Status.FAILED;
+            case DELAYED ->
+                next == Status.LEASED
+                        ? message.acceptsLateAcknowledgement()
+                        : next == Status.AVAILABLE || next == Status.FAILED;
             case FAILED -> next == Status.WRITING;
             // A write may have succeeded unnoticed, so its messages must not be delivered or join another write.
             case WRITING, FINISHED, UNRECOGNIZED -> false;

@@ -82,6 +82,7 @@ class ShareStateMachineTest {
     private ShareStateMachine machine = new ShareStateMachine(ShareLimits.DEFAULT, 1);
     private long now = 1;
     private long logStart;
+    private boolean hasMessageGroups;
     /** The attempts at the dead letter of this offset are collected instead of completed. */
     private long unwritable = -1;
 
@@ -1772,6 +1773,138 @@ class ShareStateMachineTest {
         assertThat(progress().getSummary().getBacklog()).isOne();
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"0", "5000"})
+    void latePollResumesItsLeaseWithoutADelivery(String backoffMillis) {
+        send(ShareCommands.alter("g", Map.of("retry.backoff.ms", backoffMillis)));
+        produce(0, 2);
+        poll("a", 2, 1_000);
+        advance(1_000);
+
+        assertThat(renewPolled("a", 1, 1, 60_000)).isTrue();
+        failOver();
+        advance(59_999);
+        assertThat(poll("b", 2, 60_000)).containsExactly("0#2");
+        advance(1);
+        advance(5_000);
+        assertThat(poll("c", 2, 1_000)).containsExactly("1#2");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"ordering, key", "paused, true", "max.retries, 0"})
+    void leaseIsNotResumedWhereNoneCouldBeGranted(String setting, String value) {
+        produce(1, 1);
+        poll("a", 1, 1_000);
+        send(ShareCommands.alter("g", Map.of(setting, value)));
+        advance(1_000);
+
+        assertThat(renewPolled("a", 0, 1, 60_000)).isFalse();
+        assertThat(progress().getSummary().getLeased()).isZero();
+    }
+
+    @Test
+    void earlierPollOfThePrincipalCanLengthenALeaseButNotShortenIt() {
+        produce(0, 1);
+        poll("a", 1, 0);
+        assertThat(poll("b", 1, 1_000)).containsExactly("0#2");
+
+        caller = new Owner("User:eve", false);
+        assertThat(renewPolled("a", 0, 1, 60_000)).isFalse();
+        caller = Owner.NONE;
+        assertThat(renewPolled("a", 0, 1, 2_000)).isTrue();
+        assertThat(renewPolled("a", 0, 1, 0)).isTrue();
+
+        advance(1_999);
+        assertThat(poll("c", 1, 1_000)).isEmpty();
+        advance(1);
+        assertThat(poll("c", 1, 1_000)).containsExactly("0#3");
+    }
+
+    @Test
+    void repetitionRestartsTheLeasesAndKeepsTheAbandonedRequestFromReturningThem() {
+        produce(0, 2);
+        poll("starter", 0, 0);
+        assertThat(attempt(7)).containsExactly(0L);
+        advance(20_000);
+
+        assertThat(attempt(8)).containsExactly(0L);
+        assertThat(attempt(7)).as("the abandoned poll still runs").containsExactly(0L);
+        send(cancellation(7));
+        var lateReturn = ShareCommands.leaseAction(PARTITION, List.of(0L), Action.RETURN);
+        send(ShareCommands.settle("g", "a", lateReturn.setDeliveryCount(1).setRequestId(7)));
+        advance(29_999);
+
+        assertThat(poll("b", 2, 1_000)).containsExactly("1#1");
+    }
+
+    @Test
+    void pollIsNotRepeatedAfterARenewalOrAfterFiveMinutes() {
+        send(ShareCommands.alter("g", Map.of("lease.ms", "3600000")));
+        produce(0, 3);
+        poll("starter", 0, 0);
+        attempt(7);
+
+        renewPolled("a", 0, 1, 60_000);
+        assertThat(attempt(8)).containsExactly(1L);
+        settle("a", Action.ACKNOWLEDGE, 0);
+        advance(300_000);
+        assertThat(attempt(9)).containsExactly(2L);
+    }
+
+    @Test
+    void emptyReplyShowsThatTheGroupIsAtItsLimitOfLeases() {
+        ShareLimits usual = ShareLimits.DEFAULT;
+        machine = new ShareStateMachine(
+                new ShareLimits(10, 10, usual.groupTrackedMax(), usual.trackedMax(), 200, 200, 4, usual.poolBytes()),
+                1);
+        produce(0, 5);
+        poll("a", 3, 1_000);
+        assertThat(send(pollCommand("b", 0)).getAcquired().getIsAtLeaseLimit()).isFalse();
+
+        assertThat(poll("b", 2, 1_000)).hasSize(1);
+        assertThat(send(pollCommand("c", 1)).getAcquired().getIsAtLeaseLimit()).isTrue();
+    }
+
+    /** Polls for one message, always as the member a. */
+    private List<Long> attempt(long requestId) {
+        ShareCommand.Builder command = pollCommand("a", 1);
+        command.getAcquireBuilder().setRequestId(requestId);
+        return offsetsOf(send(command).getAcquired());
+    }
+
+    private boolean renewPolled(String member, long offset, int deliveryCount, int leaseMillis) {
+        var action = ShareCommands.leaseAction(PARTITION, List.of(offset), Action.RENEW)
+                .setIsPolled(true)
+                .setDeliveryCount(deliveryCount)
+                .setLeaseMillis(leaseMillis);
+        return send(ShareCommands.settle("g", member, action))
+                        .getSettled()
+                        .getNotLeased(0)
+                        .getOffsetsCount()
+                == 0;
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "defaults, sqs, true, true",
+        "defaults, sqs, false, false",
+        "defaults, millrace, true, false",
+        "ordering, key, true, false",
+        "fairness.key, '', true, false"
+    })
+    void firstMessageGroupTurnsOnFairnessInAStandardQueue(
+            String name, String value, boolean hasGroups, boolean isFair) {
+        send(ShareCommands.alter("g", Map.of("defaults", "sqs")));
+        send(ShareCommands.alter("g", Map.of(name, value)));
+        hasMessageGroups = hasGroups;
+        produce(1, 2);
+
+        assertThat(poll("a", 10, 1_000)).containsExactly("0#1", "1#1");
+        failOver();
+        assertThat(describe("g").getSettingsMap())
+                .containsEntry("fairness.key", isFair ? FairQueues.BY_MESSAGE_GROUP : "");
+    }
+
     @Test
     void keyRunOfAPollEndsInAnyOrderAndItsLeasesBlockTheLaterMessages() {
         send(ShareCommands.alter("g", Map.of("defaults", "sqs", "ordering", "key")));
@@ -2030,7 +2163,8 @@ class ShareStateMachineTest {
             effects.add(scan);
         } else {
             var failed = failures.stream().filter(it -> it.offset() >= from).toList();
-            send(new ShareResult.Scanned("g", scan.id(), source.subList(from, to), to, logStart, failed));
+            send(new ShareResult.Scanned(
+                    "g", scan.id(), source.subList(from, to), to, logStart, failed, hasMessageGroups));
         }
     }
 }

@@ -120,7 +120,14 @@ class ShareGroupProtocolTest {
     private static CompletableFuture<PollResult> pollWithoutSession(
             String name, long waitMillis, int leaseMillis, BooleanSupplier isCancelled) {
         var request = new PollRequest(
-                name, name, 10, 1 << 20, waitMillis, OptionalInt.of(leaseMillis), Map.of("defaults", "sqs"));
+                name,
+                name,
+                10,
+                1 << 20,
+                waitMillis,
+                OptionalInt.of(leaseMillis),
+                Map.of("defaults", "sqs"),
+                Optional.empty());
         var account = broker.apis().responseMemory().open(POLLER);
         return broker.apis()
                 .queues()
