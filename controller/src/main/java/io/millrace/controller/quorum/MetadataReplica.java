@@ -369,41 +369,40 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
 
     private Behavior<ReplicaMessage> onRaftEvent(RaftEvent event) {
         commitTracker.onEvent(event);
-        if (event instanceof RaftEvent.Started started) {
-            log = started.log();
+        switch (event) {
+            case RaftEvent.Started started -> {
+                log = started.log();
 
-            started.start().ifPresent(snapshot -> state.restore(snapshot.state()));
-        } else if (event instanceof RaftEvent.SnapshotInstalled installed) {
-            onSnapshotInstalled(installed.snapshot());
-        } else if (event instanceof RaftEvent.RoleChanged changed) {
-            onRoleChanged(changed);
-        } else if (event instanceof RaftEvent.Committed) {
-            readNext();
-        } else if (event instanceof RaftEvent.ProposalAppended appended) {
-            proposals.onAppended(appended.proposalId(), appended.index(), leaderTerm);
-        } else if (event instanceof RaftEvent.ProposalRejected refused) {
-            proposals.onRejected(refused.proposalId());
-        } else if (event instanceof RaftEvent.CorruptionDetected detected) {
-            corruption = detected.problem();
-            getContext().getLog().error("The local metadata log is corrupted: {}", corruption);
-        } else if (event instanceof RaftEvent.ReadIndexResult read) {
-            Optional.ofNullable(reads.remove(read.readId())).ifPresent(replyTo -> replyTo.tell(read.outcome()));
-        } else if (event instanceof RaftEvent.Quarantined) {
-            restartsOnTermination = true;
-        } else if (event instanceof RaftEvent.Failed failed) {
-            if (failed.ioError() && log != null) { // If the log has never opened, a restart would not help.
-                new StorageFailure("the metadata replica " + failed.problem())
-                        .publish(getContext().getSystem());
+                started.start().ifPresent(snapshot -> state.restore(snapshot.state()));
             }
-            return fail(failed.problem(), null);
-        } else if (!(event instanceof RaftEvent.Appended
-                || event instanceof RaftEvent.Truncated
-                || event instanceof RaftEvent.CaughtUp
-                || event instanceof RaftEvent.MembersInSync
-                || event instanceof RaftEvent.InSyncSetChanged
-                || event instanceof RaftEvent.MembershipCommitted)) {
-            // The events listed above concern uncommitted entries or members, which this replica does not use.
-            throw new IllegalStateException("Unhandled Raft event: " + event);
+            case RaftEvent.SnapshotInstalled installed -> onSnapshotInstalled(installed.snapshot());
+            case RaftEvent.RoleChanged changed -> onRoleChanged(changed);
+            case RaftEvent.Committed _ -> readNext();
+            case RaftEvent.ProposalAppended appended ->
+                proposals.onAppended(appended.proposalId(), appended.index(), leaderTerm);
+            case RaftEvent.ProposalRejected refused -> proposals.onRejected(refused.proposalId());
+            case RaftEvent.CorruptionDetected detected -> {
+                corruption = detected.problem();
+                getContext().getLog().error("The local metadata log is corrupted: {}", corruption);
+            }
+            case RaftEvent.ReadIndexResult read ->
+                Optional.ofNullable(reads.remove(read.readId())).ifPresent(replyTo -> replyTo.tell(read.outcome()));
+            case RaftEvent.Quarantined _ -> restartsOnTermination = true;
+            case RaftEvent.Failed failed -> {
+                if (failed.ioError() && log != null) { // If the log has never opened, a restart would not help.
+                    new StorageFailure("the metadata replica " + failed.problem())
+                            .publish(getContext().getSystem());
+                }
+                return fail(failed.problem(), null);
+            }
+            case RaftEvent.Appended _,
+                    RaftEvent.Truncated _,
+                    RaftEvent.CaughtUp _,
+                    RaftEvent.MembersInSync _,
+                    RaftEvent.InSyncSetChanged _,
+                    RaftEvent.MembershipCommitted _ -> {
+                // These concern uncommitted entries or members, which this replica does not use.
+            }
         }
         return this;
     }

@@ -411,16 +411,16 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     // ----------------------------------------------------------------------------------------------------- Raft events
 
     private void onRaftEvent(RaftEvent event) {
-        if (!event.isLifecycleEvent()) {
-            eventQueue.add(event);
-        } else if (!state.isStopped()) {
-            onMemberEvent(event);
+        switch (event) {
+            case RaftEvent.Ordered ordered -> eventQueue.add(ordered);
+            case RaftEvent.Health _ when state.isStopped() -> {}
+            case RaftEvent.Health health -> onMemberEvent(health);
         }
         applyQueuedEvents();
     }
 
     /** Handles an event about the health of the Raft member. These bypass the queue, which may be paused for good. */
-    private void onMemberEvent(RaftEvent event) {
+    private void onMemberEvent(RaftEvent.Health event) {
         switch (event) {
             case RaftEvent.CorruptionDetected detected -> {
                 if (status.recordCorruption(detected.problem())) { // Every reader finds the same damage; log it once.
@@ -438,7 +438,6 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                     fail(ReplicaFailure.Kind.PERMANENT, failed.problem());
                 }
             }
-            default -> throw new IllegalStateException("Unhandled Raft event: " + event);
         }
     }
 

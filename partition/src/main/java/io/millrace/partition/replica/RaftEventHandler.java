@@ -82,7 +82,7 @@ final class RaftEventHandler {
     }
 
     /** Applies one event from the queue. If it needs an offset lookup, this pauses the queue. */
-    void apply(RaftEvent event) {
+    void apply(RaftEvent.Ordered event) {
         switch (event) {
             case RaftEvent.Committed committed -> onCommitted(committed);
             case RaftEvent.Appended appended -> onAppended(appended.entries());
@@ -103,7 +103,6 @@ final class RaftEventHandler {
                 leadership.load().setLaggingMembers(members.lagging());
             }
             case RaftEvent.InSyncSetChanged changed -> leadership.reportInSync(changed.brokers());
-            default -> throw new IllegalStateException("Unhandled Raft event: " + event);
         }
     }
 

@@ -10,13 +10,13 @@ import java.util.ArrayDeque;
  * from the log which offset follows an entry. That is rare, and happens only after a restart.
  */
 final class RaftEventQueue {
-    private final ArrayDeque<RaftEvent> events = new ArrayDeque<>();
+    private final ArrayDeque<RaftEvent.Ordered> events = new ArrayDeque<>();
     private boolean paused;
     private boolean discardingLogEvents;
     private int logGeneration;
 
     /** Adds an event. An installed snapshot makes the pending events and the lookup of the old log obsolete. */
-    void add(RaftEvent event) {
+    void add(RaftEvent.Ordered event) {
         if (event instanceof RaftEvent.SnapshotInstalled) {
             events.removeIf(RaftEvent::isLogEvent);
             paused = false;
@@ -29,7 +29,7 @@ final class RaftEventQueue {
     }
 
     /** Puts back an event that cannot be applied until an offset lookup has finished. */
-    void putBack(RaftEvent event) {
+    void putBack(RaftEvent.Ordered event) {
         events.addFirst(event);
     }
 
@@ -37,7 +37,7 @@ final class RaftEventQueue {
         return !paused && !events.isEmpty();
     }
 
-    RaftEvent next() {
+    RaftEvent.Ordered next() {
         return events.removeFirst();
     }
 

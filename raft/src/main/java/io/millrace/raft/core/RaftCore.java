@@ -154,24 +154,17 @@ public final class RaftCore {
 
     /** Applies the rule that a later term makes any member a follower (§3.3). Pre-vote messages are exempt from it. */
     private void receive(Message message) {
-        if (message instanceof PreVoteRequest request) {
-            election.onPreVoteRequest(request);
-            return;
-        }
-        if (message instanceof PreVoteResponse response) {
-            election.onPreVoteResponse(response);
-            return;
-        }
         if (message instanceof VoteRequest request && election.isDisruptive(request)) {
             return;
         }
-        if (message.term() > state.term()) {
+        boolean isPreVote = message instanceof PreVoteRequest || message instanceof PreVoteResponse;
+        if (message.term() > state.term() && !isPreVote) {
             state.becomeFollower(message.term(), Optional.empty());
         }
         dispatchMessage(message);
     }
 
-    /** Routes a message whose term is the current one or an earlier one. */
+    /** Routes a message. Only a pre-vote can have a later term than the current one. */
     private void dispatchMessage(Message message) {
         switch (message) {
             case AppendRequest request -> followerReplication.onAppendRequest(request);
@@ -194,7 +187,8 @@ public final class RaftCore {
             case ReadIndexResponse response -> reads.onReadIndexResponse(response);
             case VoteRequest request -> election.onVoteRequest(request);
             case VoteResponse response -> election.onVoteResponse(response);
-            default -> throw new IllegalStateException("Unhandled message: " + message);
+            case PreVoteRequest request -> election.onPreVoteRequest(request);
+            case PreVoteResponse response -> election.onPreVoteResponse(response);
         }
     }
 

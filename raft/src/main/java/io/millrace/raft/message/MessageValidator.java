@@ -40,32 +40,50 @@ public final class MessageValidator {
         if (message.from().equals(message.to())) {
             throw new IllegalArgumentException("sender and receiver are both broker " + message.to());
         }
-        if (message instanceof Message.AppendRequest append) {
-            validateAppend(append);
-        } else if (message instanceof Message.Quiesce quiesce) {
-            validateAppend(quiesce.asHeartbeat());
-            // A leader's log ends with an entry of its own term.
-            checkRange("term of the last entry", quiesce.last().term(), quiesce.term(), quiesce.term());
-        } else if (message instanceof Message.InstallSnapshot install) {
-            checkSnapshot(install.snapshot(), install.term());
-            checkRange(
-                    "snapshot offset", install.offset(), 0, install.snapshot().transferBytes());
-        } else if (message instanceof Message.SnapshotReceived received) {
-            checkSnapshot(received.snapshot(), received.term());
-            checkRange(
-                    "received bytes", received.bytes(), 0, received.snapshot().transferBytes());
-        } else if (message instanceof Message.AppendAccepted accepted) {
-            checkIndex("match index", accepted.matchIndex());
-        } else if (message instanceof Message.AppendRejected rejected) {
-            checkIndex("previous index", rejected.previousIndex());
-            checkPosition(rejected.hint(), rejected.term());
-        } else if (message instanceof Message.VoteRequest request) {
-            checkPosition(request.lastPosition(), request.term());
-        } else if (message instanceof Message.PreVoteRequest request) {
-            checkPosition(request.lastPosition(), request.term());
-        } else if (message instanceof Message.ReadIndexResponse response
-                && response.outcome() instanceof ReadOutcome.Ready ready) {
-            checkIndex("read index", ready.index());
+        switch (message) {
+            case Message.AppendRequest append -> validateAppend(append);
+            case Message.Quiesce quiesce -> {
+                validateAppend(quiesce.asHeartbeat());
+                // A leader's log ends with an entry of its own term.
+                checkRange("term of the last entry", quiesce.last().term(), quiesce.term(), quiesce.term());
+            }
+            case Message.InstallSnapshot install -> {
+                checkSnapshot(install.snapshot(), install.term());
+                checkRange(
+                        "snapshot offset",
+                        install.offset(),
+                        0,
+                        install.snapshot().transferBytes());
+            }
+            case Message.SnapshotReceived received -> {
+                checkSnapshot(received.snapshot(), received.term());
+                checkRange(
+                        "received bytes",
+                        received.bytes(),
+                        0,
+                        received.snapshot().transferBytes());
+            }
+            case Message.AppendAccepted accepted -> checkIndex("match index", accepted.matchIndex());
+            case Message.AppendRejected rejected -> {
+                checkIndex("previous index", rejected.previousIndex());
+                checkPosition(rejected.hint(), rejected.term());
+            }
+            case Message.VoteRequest request -> checkPosition(request.lastPosition(), request.term());
+            case Message.PreVoteRequest request -> checkPosition(request.lastPosition(), request.term());
+            case Message.ReadIndexResponse response -> {
+                if (response.outcome() instanceof ReadOutcome.Ready ready) {
+                    checkIndex("read index", ready.index());
+                }
+            }
+            case Message.VoteResponse _,
+                    Message.PreVoteResponse _,
+                    Message.TimeoutNow _,
+                    Message.Resigned _,
+                    Message.LeadershipProbe _,
+                    Message.LeadershipConfirmed _,
+                    Message.ReadIndexRequest _,
+                    Message.RebuildRequest _,
+                    Message.Superseded _ -> {}
         }
     }
 

@@ -180,22 +180,23 @@ final class LogSender {
     }
 
     Optional<Input> on(Event event) {
-        if (event instanceof EntriesRead read) {
-            return Optional.of(onEntriesRead(read));
-        } else if (event instanceof SnapshotRead read) {
-            return Optional.of(onSnapshotRead(read));
-        } else if (event instanceof SendEntries delayed
-                && mayProceed(delayed.request().to(), delayed.request().term(), delayed)) {
-            return sendWithinWindow(delayed.request());
-        } else if (event instanceof SendSnapshotChunk delayed
-                && mayProceed(delayed.request().to(), delayed.request().term(), delayed)) {
-            sendWithinWindow(delayed.request());
-        } else if (event instanceof WindowOpened opened) {
-            return onWindowOpened(follower(opened.to()));
-        } else if (event instanceof CheckSnapshot) {
-            closeSnapshotIfUnused();
-        }
-        return Optional.empty();
+        return switch (event) {
+            case EntriesRead read -> Optional.of(onEntriesRead(read));
+            case SnapshotRead read -> Optional.of(onSnapshotRead(read));
+            case SendEntries(Output.Replicate request) ->
+                mayProceed(request.to(), request.term(), event) ? sendWithinWindow(request) : Optional.empty();
+            case SendSnapshotChunk(Output.SendSnapshot request) -> {
+                if (mayProceed(request.to(), request.term(), event)) {
+                    sendWithinWindow(request);
+                }
+                yield Optional.empty();
+            }
+            case WindowOpened opened -> onWindowOpened(follower(opened.to()));
+            case CheckSnapshot _ -> {
+                closeSnapshotIfUnused();
+                yield Optional.empty();
+            }
+        };
     }
 
     /**

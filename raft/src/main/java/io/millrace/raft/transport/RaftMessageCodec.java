@@ -60,54 +60,53 @@ public final class RaftMessageCodec {
     private static void write(Message message, ByteBuffer to, PayloadSink payloads) {
         to.put(typeOf(message));
         to.putInt(message.from().value()).putInt(message.to().value()).putLong(message.term());
-        if (message instanceof Message.AppendRequest append) {
-            putPosition(to, append.previous());
-            to.putLong(append.commitIndex()).putInt(append.entries().size());
-            for (Entry entry : append.entries()) {
-                to.putLong(entry.term()).put(entry.type().code());
-                payloads.put(entry.payload(), to.putInt(entry.payload().sizeBytes()));
+        switch (message) {
+            case Message.AppendRequest append -> {
+                putPosition(to, append.previous());
+                to.putLong(append.commitIndex()).putInt(append.entries().size());
+                for (Entry entry : append.entries()) {
+                    to.putLong(entry.term()).put(entry.type().code());
+                    payloads.put(entry.payload(), to.putInt(entry.payload().sizeBytes()));
+                }
             }
-        } else if (message instanceof Message.LeadershipProbe probe) {
-            to.putLong(probe.round());
-        } else if (message instanceof Message.LeadershipConfirmed confirmed) {
-            to.putLong(confirmed.round()).putLong(confirmed.incarnation());
-        } else if (message instanceof Message.Superseded notice) {
-            to.putLong(notice.incarnation());
-        } else if (message instanceof Message.RebuildRequest request) {
-            to.putLong(request.incarnation());
-        } else if (message instanceof Message.ReadIndexRequest request) {
-            to.putLong(request.readId());
-        } else if (message instanceof Message.ReadIndexResponse response) {
-            to.putLong(response.readId());
-            putOutcome(to, response.outcome());
-        } else if (message instanceof Message.Quiesce quiesce) {
-            putPosition(to, quiesce.last());
-        } else if (message instanceof Message.AppendAccepted accepted) {
-            to.putLong(accepted.matchIndex()).putLong(accepted.incarnation());
-            to.put((byte)
-                    ((accepted.recovered() ? RECOVERED : 0) | (accepted.wantsCommitNotices() ? 0 : NO_COMMIT_NOTICES)));
-        } else if (message instanceof Message.AppendRejected rejected) {
-            to.putLong(rejected.previousIndex());
-            putPosition(to, rejected.hint());
-            to.putLong(rejected.incarnation());
-        } else if (message instanceof Message.InstallSnapshot install) {
-            putSnapshotId(to, install.snapshot());
-            to.putLong(install.offset());
-            payloads.put(install.chunk(), to.putInt(install.chunk().sizeBytes()));
-        } else if (message instanceof Message.SnapshotReceived received) {
-            putSnapshotId(to, received.snapshot());
-            to.putLong(received.bytes()).putLong(received.incarnation());
-        } else if (message instanceof Message.VoteRequest request) {
-            putPosition(to, request.lastPosition());
-            to.put((byte) (request.byTransfer() ? 1 : 0));
-        } else if (message instanceof Message.PreVoteRequest request) {
-            putPosition(to, request.lastPosition());
-        } else if (message instanceof Message.VoteResponse response) {
-            to.put((byte) (response.granted() ? 1 : 0));
-        } else if (message instanceof Message.PreVoteResponse response) {
-            to.put((byte) (response.granted() ? 1 : 0));
-        } else if (!(message instanceof Message.TimeoutNow || message instanceof Message.Resigned)) {
-            throw new IllegalStateException("Unhandled message: " + message);
+            case Message.LeadershipProbe probe -> to.putLong(probe.round());
+            case Message.LeadershipConfirmed confirmed ->
+                to.putLong(confirmed.round()).putLong(confirmed.incarnation());
+            case Message.Superseded notice -> to.putLong(notice.incarnation());
+            case Message.RebuildRequest request -> to.putLong(request.incarnation());
+            case Message.ReadIndexRequest request -> to.putLong(request.readId());
+            case Message.ReadIndexResponse response -> {
+                to.putLong(response.readId());
+                putOutcome(to, response.outcome());
+            }
+            case Message.Quiesce quiesce -> putPosition(to, quiesce.last());
+            case Message.AppendAccepted accepted -> {
+                to.putLong(accepted.matchIndex()).putLong(accepted.incarnation());
+                to.put((byte) ((accepted.recovered() ? RECOVERED : 0)
+                        | (accepted.wantsCommitNotices() ? 0 : NO_COMMIT_NOTICES)));
+            }
+            case Message.AppendRejected rejected -> {
+                to.putLong(rejected.previousIndex());
+                putPosition(to, rejected.hint());
+                to.putLong(rejected.incarnation());
+            }
+            case Message.InstallSnapshot install -> {
+                putSnapshotId(to, install.snapshot());
+                to.putLong(install.offset());
+                payloads.put(install.chunk(), to.putInt(install.chunk().sizeBytes()));
+            }
+            case Message.SnapshotReceived received -> {
+                putSnapshotId(to, received.snapshot());
+                to.putLong(received.bytes()).putLong(received.incarnation());
+            }
+            case Message.VoteRequest request -> {
+                putPosition(to, request.lastPosition());
+                to.put((byte) (request.byTransfer() ? 1 : 0));
+            }
+            case Message.PreVoteRequest request -> putPosition(to, request.lastPosition());
+            case Message.VoteResponse response -> to.put((byte) (response.granted() ? 1 : 0));
+            case Message.PreVoteResponse response -> to.put((byte) (response.granted() ? 1 : 0));
+            case Message.TimeoutNow _, Message.Resigned _ -> {}
         }
     }
 
@@ -212,12 +211,9 @@ public final class RaftMessageCodec {
 
     /** Writes the code of a refusal reason, or 0 followed by the read index. */
     private static void putOutcome(ByteBuffer to, ReadOutcome outcome) {
-        if (outcome instanceof ReadOutcome.Rejected refused) {
-            to.put(refused.reason().code());
-        } else if (outcome instanceof ReadOutcome.Ready ready) {
-            to.put((byte) 0).putLong(ready.index());
-        } else {
-            throw new IllegalStateException("Unhandled outcome: " + outcome);
+        switch (outcome) {
+            case ReadOutcome.Rejected refused -> to.put(refused.reason().code());
+            case ReadOutcome.Ready ready -> to.put((byte) 0).putLong(ready.index());
         }
     }
 

@@ -144,38 +144,37 @@ final class ReplicaLifecycle {
     }
 
     void on(LifecycleEvent.ForReplica event) {
-        if (event instanceof LifecycleEvent.MessageArrived arrived) {
-            onMessage(arrived.message());
-            return;
-        } else if (event instanceof LifecycleEvent.RaftMessageArrived arrived) {
-            onRaftMessage(arrived.message());
-            return;
-        } else if (event instanceof LifecycleEvent.Started) {
-            onStarted();
-        } else if (event instanceof LifecycleEvent.LeaderChanged changed) {
-            onLeaderChanged(changed.observed());
-        } else if (event instanceof LifecycleEvent.FoundIdle idle) {
-            onFoundIdle(idle.state());
-        } else if (event instanceof LifecycleEvent.PassivationRefused) {
-            onPassivationRefused();
-        } else if (event instanceof LifecycleEvent.RunFailed failed) {
-            stop(Optional.of(failed.failure()));
-        } else if (event instanceof LifecycleEvent.Stopped stopped) {
-            onStopped(stopped.summary());
-        } else if (event instanceof LifecycleEvent.DamageFound found) {
-            damage = state.equals(new Passive(found.summary())) ? found : damage;
-        } else if (event instanceof LifecycleEvent.MemoryNeeded) {
-            if (state instanceof Running && needsSlot()) {
-                evict();
+        switch (event) {
+            case LifecycleEvent.MessageArrived arrived -> {
+                onMessage(arrived.message());
+                return;
             }
-        } else if (event instanceof LifecycleEvent.FilesDeleted && removed) {
-            transitionTo(new Absent());
-            context.replicas.remove(id);
-            return;
-        } else if (event instanceof LifecycleEvent.FilesDeleted) {
-            transitionTo(new Closed(StartReason.OPEN)); // It was reassigned to this broker again.
-        } else {
-            throw new IllegalStateException("Unhandled event: " + event);
+            case LifecycleEvent.RaftMessageArrived arrived -> {
+                onRaftMessage(arrived.message());
+                return;
+            }
+            case LifecycleEvent.Started _ -> onStarted();
+            case LifecycleEvent.LeaderChanged changed -> onLeaderChanged(changed.observed());
+            case LifecycleEvent.FoundIdle idle -> onFoundIdle(idle.state());
+            case LifecycleEvent.PassivationRefused _ -> onPassivationRefused();
+            case LifecycleEvent.RunFailed failed -> stop(Optional.of(failed.failure()));
+            case LifecycleEvent.Stopped stopped -> onStopped(stopped.summary());
+            case LifecycleEvent.DamageFound found ->
+                damage = state.equals(new Passive(found.summary())) ? found : damage;
+            case LifecycleEvent.MemoryNeeded _ -> {
+                if (state instanceof Running && needsSlot()) {
+                    evict();
+                }
+            }
+            case LifecycleEvent.FilesDeleted _
+            when removed -> {
+                transitionTo(new Absent());
+                context.replicas.remove(id);
+                return;
+            }
+            case LifecycleEvent.FilesDeleted _ -> {
+                transitionTo(new Closed(StartReason.OPEN)); // It was reassigned to this broker again.
+            }
         }
         advance();
     }
@@ -342,20 +341,21 @@ final class ReplicaLifecycle {
         } else if (assignment.recovery().stopped()
                 || generation != assignment.recovery().generation()) {
             whenRecovering();
-        } else if (state instanceof Passive passive) {
-            whenPassive(passive.stored());
-        } else if (state instanceof Closed closed) {
-            whenClosed(closed.reason());
-        } else if (state instanceof Waking waking) {
-            whenWaking(waking);
-        } else if (state instanceof Running && assignment.mayPassivate()) {
-            whenRunning();
-        } else if (state instanceof Idle idle) {
-            whenIdle(idle);
-        } else if (state instanceof Draining draining) {
-            whenDraining(draining);
-        } else if (state instanceof Failed failed) {
-            whenFailed(failed.cause());
+        } else {
+            decideByState();
+        }
+    }
+
+    private void decideByState() {
+        switch (state) {
+            case Passive passive -> whenPassive(passive.stored());
+            case Closed closed -> whenClosed(closed.reason());
+            case Waking waking -> whenWaking(waking);
+            case Running _ when assignment.mayPassivate() -> whenRunning();
+            case Idle idle -> whenIdle(idle);
+            case Draining draining -> whenDraining(draining);
+            case Failed failed -> whenFailed(failed.cause());
+            case Absent _, Starting _, Running _, Passivating _, Stopping _, Suspended _, Deleting _ -> {}
         }
     }
 

@@ -26,6 +26,7 @@ import java.util.OptionalInt;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BiFunction;
+import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -247,73 +248,82 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
             return this; // Already ended by its deadline, a cancellation or a leader change.
         }
         PartitionTarget target = request.call.target();
-        if (reply instanceof PartitionReply.Result result) {
-            remove(request);
-            request.call.succeed(result);
-        } else if (request.atLocalReplica
-                && (reply instanceof PartitionReply.NotLeader || reply instanceof PartitionReply.ReplicaFailed)) {
-            request.atLocalReplica = false;
-            if (lacksRequiredLeader(request.call)) {
-                fail(request, noLeader(request.call));
-            } else {
-                enqueue(request, clockMillis.getAsLong());
+        switch (reply) {
+            case PartitionReply.Result result -> {
+                remove(request);
+                request.call.succeed(result);
             }
-        } else if (reply instanceof PartitionReply.NotLeader) {
-            retryLater(request, null);
-        } else if (reply instanceof PartitionReply.ReplicaFailed failed) {
-            retryLater(request, failed.problem());
-        } else if (reply instanceof PartitionReply.OutcomeUnknown && request.isRetriable()) {
-            retryLater(request, null);
-        } else if (reply instanceof PartitionReply.OutcomeUnknown) {
-            fail(request, outcomeUnknown(target, "the leader lost leadership before the write was committed"));
-        } else if (reply instanceof PartitionReply.Overloaded overloaded) {
-            fail(request, new RequestError.Overloaded("the queue of " + target + " is full", overloaded.limitBytes()));
-        } else if (reply instanceof PartitionReply.RemoteReadFailed failed && failed.damaged()) {
-            fail(request, new PartitionError.RemoteObjectDamaged(target.topic(), target.partition(), failed.problem()));
-        } else if (reply instanceof PartitionReply.RemoteReadFailed failed) {
-            fail(
-                    request,
-                    new PartitionError.RemoteStorageUnavailable(
-                            target.topic(), target.partition(), failed.problem(), failed.localStartOffset()));
-        } else if (reply instanceof PartitionReply.Fenced) {
-            // The API has admitted the request, so one of the two brokers is about to learn of a new role.
-            fail(request, ClusterError.BrokerNotReady.ROLE_CHANGING);
-        } else if (reply instanceof PartitionReply.ProducerStateFull) {
-            fail(
-                    request,
-                    new RequestError.Overloaded(
-                            "a broker of " + target
-                                    + " has no more producer_state_bytes for new producers, transactions"
-                                    + " or deduplication hashes, or the deduplication window is full. Retry later, reuse"
-                                    + " producers, or give the brokers more heap. If deduplication.window.records or"
-                                    + " millrace.producer-state-heap-percent is set, raise it",
-                            0));
-        } else if (reply instanceof PartitionReply.DiskFull) {
-            fail(request, new PartitionError.DiskFull(target.topic(), target.partition()));
-        } else if (reply instanceof PartitionReply.NotEnoughReplicas notEnough) {
-            fail(
-                    request,
-                    new PartitionError.NotEnoughReplicas(
-                            target.topic(), target.partition(), notEnough.inSync(), notEnough.required()));
-        } else if (reply instanceof PartitionReply.SequenceRejected refused) {
-            fail(request, SequenceErrors.of(refused, target));
-        } else if (reply instanceof PartitionReply.OffsetOutOfRange range
-                && request.call.request() instanceof PartitionRequest.Fetch fetch) {
-            fail(
-                    request,
-                    new PartitionError.OffsetOutOfRange(
-                            target.topic(), target.partition(), fetch.offset(), range.earliest(), range.latest()));
-        } else if (reply instanceof PartitionReply.OffsetOutOfRange range
-                && request.call.request() instanceof PartitionRequest.DeleteRecords delete) {
-            fail(
-                    request,
-                    new PartitionError.OffsetOutOfRange(
-                            target.topic(), target.partition(), delete.offset(), range.earliest(), range.latest()));
-        } else {
-            getContext().getLog().error("Unexpected reply from {}: {}", target, reply);
-            fail(request, new RequestError.InternalServerError("reply from " + target));
+            case PartitionReply.NotLeader _, PartitionReply.ReplicaFailed _
+            when request.atLocalReplica -> {
+                request.atLocalReplica = false;
+                if (lacksRequiredLeader(request.call)) {
+                    fail(request, noLeader(request.call));
+                } else {
+                    enqueue(request, clockMillis.getAsLong());
+                }
+            }
+            case PartitionReply.NotLeader _ -> retryLater(request, null);
+            case PartitionReply.ReplicaFailed failed -> retryLater(request, failed.problem());
+            case PartitionReply.OutcomeUnknown _ when request.isRetriable() -> retryLater(request, null);
+            case PartitionReply.OutcomeUnknown _ ->
+                fail(request, outcomeUnknown(target, "the leader lost leadership before the write was committed"));
+            case PartitionReply.Overloaded overloaded ->
+                fail(
+                        request,
+                        new RequestError.Overloaded("the queue of " + target + " is full", overloaded.limitBytes()));
+            case PartitionReply.RemoteReadFailed failed
+            when failed.damaged() ->
+                fail(
+                        request,
+                        new PartitionError.RemoteObjectDamaged(target.topic(), target.partition(), failed.problem()));
+            case PartitionReply.RemoteReadFailed failed ->
+                fail(
+                        request,
+                        new PartitionError.RemoteStorageUnavailable(
+                                target.topic(), target.partition(), failed.problem(), failed.localStartOffset()));
+            case PartitionReply.Fenced _ -> {
+                // The API has admitted the request, so one of the two brokers is about to learn of a new role.
+                fail(request, ClusterError.BrokerNotReady.ROLE_CHANGING);
+            }
+            case PartitionReply.ProducerStateFull _ ->
+                fail(
+                        request,
+                        new RequestError.Overloaded(
+                                "a broker of " + target
+                                        + " has no more producer_state_bytes for new producers, transactions"
+                                        + " or deduplication hashes, or the deduplication window is full. Retry later, reuse"
+                                        + " producers, or give the brokers more heap. If deduplication.window.records or"
+                                        + " millrace.producer-state-heap-percent is set, raise it",
+                                0));
+            case PartitionReply.DiskFull _ ->
+                fail(request, new PartitionError.DiskFull(target.topic(), target.partition()));
+            case PartitionReply.NotEnoughReplicas notEnough ->
+                fail(
+                        request,
+                        new PartitionError.NotEnoughReplicas(
+                                target.topic(), target.partition(), notEnough.inSync(), notEnough.required()));
+            case PartitionReply.SequenceRejected refused -> fail(request, SequenceErrors.of(refused, target));
+            case PartitionReply.OffsetOutOfRange range -> fail(request, outOfRange(request.call, range));
+            case PartitionReply.LeadershipTransferred _, PartitionReply.TransferFailed _, PartitionReply.Status _ ->
+                fail(request, unexpected(reply, target));
         }
         return this;
+    }
+
+    private ApiError outOfRange(PartitionCall call, PartitionReply.OffsetOutOfRange range) {
+        PartitionTarget target = call.target();
+        LongFunction<ApiError> at = offset -> new PartitionError.OffsetOutOfRange(
+                target.topic(), target.partition(), offset, range.earliest(), range.latest());
+        return switch (call.request()) {
+            case PartitionRequest.Fetch fetch -> at.apply(fetch.offset());
+            case PartitionRequest.DeleteRecords delete -> at.apply(delete.offset());
+            default -> unexpected(range, target);
+        };
+    }
+
+    private ApiError unexpected(PartitionReply reply, PartitionTarget target) {
+        getContext().getLog().error("Unexpected reply from {}: {}", target, reply);
+        return new RequestError.InternalServerError("reply from " + target);
     }
 
     /**

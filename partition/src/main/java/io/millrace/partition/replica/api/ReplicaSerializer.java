@@ -165,104 +165,126 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
     }
 
     private void write(Object message, ByteBuffer to) {
-        if (message instanceof PartitionCommand.Produce produce) {
-            to.putLong(produce.requestId()).putInt(produce.recordCount());
-            putRef(to, produce.replyTo());
-            LengthPrefixed.putPayload(to, produce.batches());
-            boolean allFields = produce.timed() || produce.imported() || produce.transactionNumber() != 0;
-            if (allFields || produce.hashes().sizeBytes() > 0) {
-                LengthPrefixed.putPayload(to, produce.hashes());
+        switch (message) {
+            case PartitionCommand.Produce produce -> {
+                to.putLong(produce.requestId()).putInt(produce.recordCount());
+                putRef(to, produce.replyTo());
+                LengthPrefixed.putPayload(to, produce.batches());
+                boolean allFields = produce.timed() || produce.imported() || produce.transactionNumber() != 0;
+                if (allFields || produce.hashes().sizeBytes() > 0) {
+                    LengthPrefixed.putPayload(to, produce.hashes());
+                }
+                if (allFields) {
+                    to.putLong(produce.transactionNumber());
+                }
             }
-            if (allFields) {
-                to.putLong(produce.transactionNumber());
+            case PartitionCommand.DescribeProducers describe ->
+                putRef(to.putLong(describe.requestId()), describe.replyTo());
+            case PartitionReply.Producers reply ->
+                ProducerWireFormat.putProducers(to.putLong(reply.requestId()), reply.producers());
+            case PartitionCommand.Fetch fetch -> {
+                to.putLong(fetch.requestId()).putLong(fetch.offset()).putInt(fetch.maxBytes());
+                to.putInt(fetch.minBytes()).putLong(fetch.maxWaitMillis());
+                to.put(fetch.mode().code()).putLong(fetch.endOffset());
+                putRef(to, fetch.replyTo());
             }
-        } else if (message instanceof PartitionCommand.DescribeProducers describe) {
-            putRef(to.putLong(describe.requestId()), describe.replyTo());
-        } else if (message instanceof PartitionReply.Producers reply) {
-            ProducerWireFormat.putProducers(to.putLong(reply.requestId()), reply.producers());
-        } else if (message instanceof PartitionCommand.Fetch fetch) {
-            to.putLong(fetch.requestId()).putLong(fetch.offset()).putInt(fetch.maxBytes());
-            to.putInt(fetch.minBytes()).putLong(fetch.maxWaitMillis());
-            to.put(fetch.mode().code()).putLong(fetch.endOffset());
-            putRef(to, fetch.replyTo());
-        } else if (message instanceof PartitionCommand.CancelFetch cancel) {
-            to.putLong(cancel.requestId());
-            putRef(to, cancel.replyTo());
-        } else if (message instanceof PartitionReply.Produced produced) {
-            to.putLong(produced.requestId()).putLong(produced.baseOffset()).putInt(produced.recordCount());
-            to.put((byte) (produced.repeated() ? 1 : 0));
-            if (!produced.duplicates().isEmpty() || produced.timings().isPresent()) {
-                ProducerWireFormat.putDuplicates(to, produced.duplicates());
+            case PartitionCommand.CancelFetch cancel -> {
+                to.putLong(cancel.requestId());
+                putRef(to, cancel.replyTo());
             }
-            produced.timings()
-                    .ifPresent(timings -> to.putLong(timings.proposedEpochNanos())
-                            .putLong(timings.commitNanos())
-                            .putLong(timings.fsyncDelayNanos())
-                            .putLong(timings.fsyncNanos()));
-        } else if (message instanceof PartitionReply.SequenceRejected refused) {
-            to.putLong(refused.requestId());
-            ProducerWireFormat.putProducerBatch(to, refused.batch());
-            ProducerWireFormat.putVerdict(to, refused.verdict());
-        } else if (message instanceof PartitionReply.Fetched fetched) {
-            to.putLong(fetched.requestId()).putLong(fetched.logStartOffset()).putLong(fetched.highWatermark());
-            to.putLong(fetched.lastStableOffset()).putInt(fetched.batches().sizeBytes());
-            fetched.batches().chunks().forEach(piece -> to.put(piece.array(), piece.arrayOffset(), piece.sizeBytes()));
-            AbortedTransaction.putAll(to, fetched.aborted());
-        } else if (message instanceof PartitionCommand.GetOffsets get) {
-            to.putLong(get.requestId()).put(get.mode().code());
-            putOptional(to, get.timestampMillis());
-            putRef(to, get.replyTo());
-        } else if (message instanceof PartitionCommand.DeleteRecords delete) {
-            to.putLong(delete.requestId()).putLong(delete.offset());
-            putRef(to, delete.replyTo());
-        } else if (message instanceof PartitionCommand.ForgetHashes forget) {
-            to.putLong(forget.requestId()).putLong(forget.offset());
-            putRef(to, forget.replyTo());
-        } else if (message instanceof PartitionCommand.GetStatus get) {
-            to.putLong(get.requestId());
-            putRef(to, get.replyTo());
-        } else if (message instanceof PartitionReply.Offsets offsets) {
-            to.putLong(offsets.requestId()).putLong(offsets.logStartOffset()).putLong(offsets.highWatermark());
-            to.putLong(offsets.lastStableOffset());
-            OffsetAndTimestamp found = offsets.atTimestamp().orElse(null);
-            to.put((byte) (found == null ? 0 : 1));
-            if (found != null) {
-                to.putLong(found.offset()).putLong(found.timestampMillis());
+            case PartitionReply.Produced produced -> {
+                to.putLong(produced.requestId()).putLong(produced.baseOffset()).putInt(produced.recordCount());
+                to.put((byte) (produced.repeated() ? 1 : 0));
+                if (!produced.duplicates().isEmpty() || produced.timings().isPresent()) {
+                    ProducerWireFormat.putDuplicates(to, produced.duplicates());
+                }
+                produced.timings()
+                        .ifPresent(timings -> to.putLong(timings.proposedEpochNanos())
+                                .putLong(timings.commitNanos())
+                                .putLong(timings.fsyncDelayNanos())
+                                .putLong(timings.fsyncNanos()));
             }
-        } else if (message instanceof PartitionCommand.Coordinate coordinate) {
-            to.putLong(coordinate.requestId()).putLong(coordinate.maxWaitMillis());
-            putRef(to, coordinate.replyTo());
-            LengthPrefixed.putPayload(to, coordinate.request());
-        } else if (message instanceof PartitionReply.Coordinated coordinated) {
-            to.putLong(coordinated.requestId());
-            LengthPrefixed.putPayload(to, coordinated.response());
-        } else if (message instanceof PartitionCommand.TransferLeadership transfer) {
-            to.putLong(transfer.requestId());
-            putBroker(to, transfer.target());
-            putRef(to, transfer.replyTo());
-        } else if (message instanceof PartitionReply.LeadershipTransferred done) {
-            to.putLong(done.requestId()).putInt(done.broker());
-        } else if (message instanceof PartitionReply.TransferFailed reply) {
-            to.putLong(reply.requestId());
-            LengthPrefixed.putString(to, reply.reason().name());
-        } else if (message instanceof PartitionReply.NotLeader reply) {
-            to.putLong(reply.requestId());
-            putBroker(to, reply.leader());
-        } else if (message instanceof PartitionReply.OffsetOutOfRange out) {
-            to.putLong(out.requestId()).putLong(out.earliest()).putLong(out.latest());
-        } else if (message instanceof PartitionReply.Overloaded overloaded) {
-            to.putLong(overloaded.requestId()).putLong(overloaded.limitBytes());
-        } else if (message instanceof PartitionReply.DiskFull full) {
-            to.putLong(full.requestId());
-        } else if (message instanceof PartitionReply.NotEnoughReplicas notEnough) {
-            to.putLong(notEnough.requestId()).putInt(notEnough.inSync()).putInt(notEnough.required());
-        } else if (message instanceof PartitionReply.OutcomeUnknown unknown) {
-            to.putLong(unknown.requestId());
-        } else if (message instanceof PartitionReply.ReplicaFailed failed) {
-            to.putLong(failed.requestId());
-            LengthPrefixed.putString(to, failed.problem());
-        } else if (!(message instanceof ReplicaMessage.Open)) {
-            throw new IllegalArgumentException("Unsupported message type: " + message.getClass());
+            case PartitionReply.SequenceRejected refused -> {
+                to.putLong(refused.requestId());
+                ProducerWireFormat.putProducerBatch(to, refused.batch());
+                ProducerWireFormat.putVerdict(to, refused.verdict());
+            }
+            case PartitionReply.Fetched fetched -> {
+                to.putLong(fetched.requestId())
+                        .putLong(fetched.logStartOffset())
+                        .putLong(fetched.highWatermark());
+                to.putLong(fetched.lastStableOffset()).putInt(fetched.batches().sizeBytes());
+                fetched.batches()
+                        .chunks()
+                        .forEach(piece -> to.put(piece.array(), piece.arrayOffset(), piece.sizeBytes()));
+                AbortedTransaction.putAll(to, fetched.aborted());
+            }
+            case PartitionCommand.GetOffsets get -> {
+                to.putLong(get.requestId()).put(get.mode().code());
+                putOptional(to, get.timestampMillis());
+                putRef(to, get.replyTo());
+            }
+            case PartitionCommand.DeleteRecords delete -> {
+                to.putLong(delete.requestId()).putLong(delete.offset());
+                putRef(to, delete.replyTo());
+            }
+            case PartitionCommand.ForgetHashes forget -> {
+                to.putLong(forget.requestId()).putLong(forget.offset());
+                putRef(to, forget.replyTo());
+            }
+            case PartitionCommand.GetStatus get -> {
+                to.putLong(get.requestId());
+                putRef(to, get.replyTo());
+            }
+            case PartitionReply.Offsets offsets -> {
+                to.putLong(offsets.requestId())
+                        .putLong(offsets.logStartOffset())
+                        .putLong(offsets.highWatermark());
+                to.putLong(offsets.lastStableOffset());
+                OffsetAndTimestamp found = offsets.atTimestamp().orElse(null);
+                to.put((byte) (found == null ? 0 : 1));
+                if (found != null) {
+                    to.putLong(found.offset()).putLong(found.timestampMillis());
+                }
+            }
+            case PartitionCommand.Coordinate coordinate -> {
+                to.putLong(coordinate.requestId()).putLong(coordinate.maxWaitMillis());
+                putRef(to, coordinate.replyTo());
+                LengthPrefixed.putPayload(to, coordinate.request());
+            }
+            case PartitionReply.Coordinated coordinated -> {
+                to.putLong(coordinated.requestId());
+                LengthPrefixed.putPayload(to, coordinated.response());
+            }
+            case PartitionCommand.TransferLeadership transfer -> {
+                to.putLong(transfer.requestId());
+                putBroker(to, transfer.target());
+                putRef(to, transfer.replyTo());
+            }
+            case PartitionReply.LeadershipTransferred done ->
+                to.putLong(done.requestId()).putInt(done.broker());
+            case PartitionReply.TransferFailed reply -> {
+                to.putLong(reply.requestId());
+                LengthPrefixed.putString(to, reply.reason().name());
+            }
+            case PartitionReply.NotLeader reply -> {
+                to.putLong(reply.requestId());
+                putBroker(to, reply.leader());
+            }
+            case PartitionReply.OffsetOutOfRange out ->
+                to.putLong(out.requestId()).putLong(out.earliest()).putLong(out.latest());
+            case PartitionReply.Overloaded overloaded ->
+                to.putLong(overloaded.requestId()).putLong(overloaded.limitBytes());
+            case PartitionReply.DiskFull full -> to.putLong(full.requestId());
+            case PartitionReply.NotEnoughReplicas notEnough ->
+                to.putLong(notEnough.requestId()).putInt(notEnough.inSync()).putInt(notEnough.required());
+            case PartitionReply.OutcomeUnknown unknown -> to.putLong(unknown.requestId());
+            case PartitionReply.ReplicaFailed failed -> {
+                to.putLong(failed.requestId());
+                LengthPrefixed.putString(to, failed.problem());
+            }
+            case ReplicaMessage.Open _ -> {}
+            default -> throw new IllegalArgumentException("Unsupported message type: " + message.getClass());
         }
     }
 
