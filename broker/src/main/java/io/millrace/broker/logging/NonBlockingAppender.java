@@ -49,11 +49,10 @@ final class NonBlockingAppender extends UnsynchronizedAppenderBase<ILoggingEvent
     /** Starts the queue. It has the name of the destination. */
     NonBlockingAppender(Appender<ILoggingEvent> destination, LoggerContext context) {
         this.destination = destination;
-        this.writer = Executors.newSingleThreadExecutor(task -> {
-            Thread thread = new Thread(task, "logging-" + destination.getName());
-            thread.setDaemon(true);
-            return thread;
-        });
+        this.writer = Executors.newSingleThreadExecutor(Thread.ofPlatform()
+                .name("logging-" + destination.getName())
+                .daemon()
+                .factory());
         setName(destination.getName());
         setContext(context);
         start();

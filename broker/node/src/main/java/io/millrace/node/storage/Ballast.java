@@ -28,11 +28,8 @@ public final class Ballast implements AutoCloseable {
     /** The start of a broker should not compete with this write. */
     private static final Duration FIRST_CHECK_DELAY = Duration.ofSeconds(5);
 
-    private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor(task -> {
-        Thread created = new Thread(task, "ballast");
-        created.setDaemon(true);
-        return created;
-    });
+    private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor(
+            Thread.ofPlatform().name("ballast").daemon().factory());
 
     /** Creates and deletes the file as the free space changes, until this is closed. */
     public void maintain(Path directory, DiskReserve reserve) {

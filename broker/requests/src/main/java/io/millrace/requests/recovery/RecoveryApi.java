@@ -155,11 +155,7 @@ public final class RecoveryApi {
                         runs.release();
                     }
                 },
-                task -> {
-                    Thread thread = new Thread(task, "recovery");
-                    thread.setDaemon(true);
-                    thread.start();
-                });
+                task -> Thread.ofPlatform().name("recovery").daemon().start(task));
     }
 
     private ControllerClient controllerFor(RequestContext context) {

@@ -22,11 +22,12 @@ final class PasswordHasher {
     final Capacity waiting = new Capacity("password_hashes", WAITING_MAX);
 
     private final ThreadPoolExecutor executor = new ThreadPoolExecutor(
-            1, 1, IDLE_SECONDS, TimeUnit.SECONDS, new ArrayBlockingQueue<>(WAITING_MAX), task -> {
-                Thread thread = new Thread(task, "password-hasher");
-                thread.setDaemon(true);
-                return thread;
-            });
+            1,
+            1,
+            IDLE_SECONDS,
+            TimeUnit.SECONDS,
+            new ArrayBlockingQueue<>(WAITING_MAX),
+            Thread.ofPlatform().name("password-hasher").daemon().factory());
 
     PasswordHasher() {
         executor.allowCoreThreadTimeOut(true);

@@ -5,19 +5,13 @@ import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 
 /** Factories for the client's threads. All are daemon threads, except those of {@link #keepJvmAliveUntil}. */
 public final class ClientThreads {
     private ClientThreads() {}
 
     public static ThreadFactory named(String name) {
-        AtomicInteger count = new AtomicInteger();
-        return task -> {
-            Thread thread = new Thread(task, name + "-" + count.incrementAndGet());
-            thread.setDaemon(true);
-            return thread;
-        };
+        return Thread.ofPlatform().name(name + "-", 1).daemon().factory();
     }
 
     /**

@@ -38,12 +38,13 @@ public final class CompactionScheduler {
      */
     public record Settings(long keyTableBytes, long bytesPerSecond) {}
 
-    private final Executor thread =
-            new ThreadPoolExecutor(0, 1, 10, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), task -> {
-                Thread cleaner = new Thread(task, "millrace-log-cleaner");
-                cleaner.setDaemon(true);
-                return cleaner;
-            });
+    private final Executor thread = new ThreadPoolExecutor(
+            0,
+            1,
+            10,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(),
+            Thread.ofPlatform().name("millrace-log-cleaner").daemon().factory());
     private final Settings settings;
     private final LongSupplier spareBytes;
     private final LongSupplier latestMillis;

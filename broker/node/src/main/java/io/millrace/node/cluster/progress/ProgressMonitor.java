@@ -53,11 +53,8 @@ public final class ProgressMonitor implements AutoCloseable {
     private final RunningClock clock = new RunningClock(System::nanoTime, STEP_INTERVAL.multipliedBy(2));
     private final AtomicBoolean taskPending = new AtomicBoolean();
 
-    private final ScheduledExecutorService threads = Executors.newScheduledThreadPool(2, task -> {
-        Thread thread = new Thread(task, "progress-monitor");
-        thread.setDaemon(true);
-        return thread;
-    });
+    private final ScheduledExecutorService threads = Executors.newScheduledThreadPool(
+            2, Thread.ofPlatform().name("progress-monitor").daemon().factory());
 
     private volatile @Nullable Executor dispatcher;
     private volatile @Nullable String diskError;

@@ -119,11 +119,12 @@ public final class ClusterAuthenticator implements Authenticator {
     /** Idle threads end, so the executor needs no shutdown. {@link AttemptQueue} limits the queued tasks. */
     private static Executor newExecutor(String name, int threads) {
         ThreadPoolExecutor executor = new ThreadPoolExecutor(
-                threads, threads, THREAD_IDLE_SECONDS, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), task -> {
-                    Thread thread = new Thread(task, "millrace-" + name);
-                    thread.setDaemon(true);
-                    return thread;
-                });
+                threads,
+                threads,
+                THREAD_IDLE_SECONDS,
+                TimeUnit.SECONDS,
+                new LinkedBlockingQueue<>(),
+                Thread.ofPlatform().name("millrace-" + name).daemon().factory());
         executor.allowCoreThreadTimeOut(true);
         return executor;
     }

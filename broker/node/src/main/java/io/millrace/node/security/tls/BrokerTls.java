@@ -65,11 +65,8 @@ public final class BrokerTls implements AutoCloseable {
     private final SecuritySettings.Tls settings;
     private final int brokerId;
     private final BrokerSettings.ClientListener listeners;
-    private final ScheduledExecutorService reloader = Executors.newSingleThreadScheduledExecutor(task -> {
-        Thread thread = new Thread(task, "tls-reload");
-        thread.setDaemon(true);
-        return thread;
-    });
+    private final ScheduledExecutorService reloader = Executors.newSingleThreadScheduledExecutor(
+            Thread.ofPlatform().name("tls-reload").daemon().factory());
 
     private final RevocationList revocations;
 
