@@ -1,4 +1,4 @@
-# Typical definitions of SQS queues, which .ci/terraform applies. Only the provider's settings differ from those for AWS.
+# Typical definitions of SQS queues, which .ci/terraform applies. Only the provider is configured for Millrace.
 
 variable "endpoint" {
   description = "The URL of a broker's HTTP port."

@@ -207,12 +207,13 @@ final class QueueAttributes {
                         LEASE_MILLIS,
                         String.valueOf(1000L * addNumber(name, value, 0, SqsQueue.VISIBILITY_SECONDS_MAX)));
             case REDRIVE_POLICY -> addRedrivePolicy(value);
-            case FIFO_QUEUE ->
-                require(
-                        flag(name, value) == SqsQueue.isFifo(queue),
-                        name,
-                        value,
-                        "a queue is a FIFO queue exactly if its name ends in .fifo");
+            case FIFO_QUEUE -> {
+                if (flag(name, value)) {
+                    requireFifo(name);
+                } else {
+                    require(!SqsQueue.isFifo(queue), name, value, "a name that ends in .fifo is that of a FIFO queue");
+                }
+            }
             case CONTENT_DEDUPLICATION -> addContentDeduplication(flag(name, value));
             case DEDUPLICATION_SCOPE -> {
                 addFifoChoice(name, SqsQueue.DEDUPLICATION_SCOPE, value, SqsQueue.QUEUE_SCOPE, SqsQueue.GROUP_SCOPE);
@@ -302,8 +303,8 @@ final class QueueAttributes {
     }
 
     /**
-     * Sets a topic setting of feature level 7, or resets it if the value is empty. Below that level, only values without
-     * an effect pass {@link #requireLevel7If}, and they are not stored.
+     * Sets a topic setting of feature level 7, or resets it if the value is empty. Below that level, only values
+     * without an effect pass {@link #requireLevel7If}, and they are not stored.
      */
     private void store(String setting, String value) {
         if (hasLevel7 && value.isEmpty()) {

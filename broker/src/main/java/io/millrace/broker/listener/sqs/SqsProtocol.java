@@ -14,7 +14,7 @@ sealed interface SqsProtocol permits JsonProtocol, QueryProtocol {
         return QueryProtocol.matches(head) ? Optional.of(QueryProtocol.INSTANCE) : Optional.empty();
     }
 
-    /** Returns the name of the action, or the empty string. It does not parse the body, so an event loop may call it. */
+    /** Returns the name of the action, or the empty string. It decodes no body, so an event loop may call it. */
     String actionOf(Http1Request head, byte[] body);
 
     /**

@@ -146,8 +146,18 @@ class QueueAttributesTest {
     }
 
     @ParameterizedTest
+    @CsvSource({"FifoQueue, true", "DeduplicationScope, queue", "FifoThroughputLimit, perQueue"})
+    void standardQueueHasNoAttributeOfAFifoQueue(String name, String value) {
+        SqsException refusal = catchThrowableOfType(
+                SqsException.class, () -> new QueueAttributes("jobs", Map.of(name, value), false, featureLevel));
+
+        assertThat(refusal.error()).isEqualTo(SqsError.INVALID_ATTRIBUTE_NAME);
+    }
+
+    @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             InvalidAttributeValue | Policy | {}
+            InvalidAttributeValue | FifoQueue | false
             InvalidAttributeValue | DeduplicationScope | group
             InvalidAttributeValue | FifoThroughputLimit | perMessageGroupId
             InvalidAttributeValue | KmsDataKeyReusePeriodSeconds | 59
@@ -157,7 +167,7 @@ class QueueAttributesTest {
             InvalidParameterValue | RedriveAllowPolicy | {'redrivePermission':'byQueue'}
             InvalidParameterValue | RedriveAllowPolicy | {'redrivePermission':'byQueue','sourceQueueArns':['jobs']}
             InvalidParameterValue | RedriveAllowPolicy | {'redrivePermission':'allowAll','sourceQueueArns':'x'}
-            InvalidParameterValue | RedriveAllowPolicy | {'redrivePermission':'denyAll','sourceQueueArns':['arn:a:sqs:::q']}
+            InvalidParameterValue | RedriveAllowPolicy | {'redrivePermission':'denyAll','sourceQueueArns':['x']}
             InvalidParameterValue | RedrivePolicy | {'deadLetterTargetArn':'arn:aws:sqs:r:1:a.fifo','maxRecieveCount':3}
             InvalidParameterValue | RedrivePolicy | {'deadLetterTargetArn':'arn:aws:sns:r:1:a.fifo'}
             """)

@@ -53,7 +53,8 @@ class SqsSignatureTest {
                 Host: localhost:9192
                 X-Amz-Date: 20270110T020325Z
                 Authorization: AWS4-HMAC-SHA256 Credential=MRAK2222222222222222/20270110/us-east-1/sqs/aws4_request, \
-                SignedHeaders=host;x-amz-date, Signature=c1ebf373ac412ad319f0d92db089765f7fa084d4274784bf0dca0df2e519689f
+                SignedHeaders=host;x-amz-date, \
+                Signature=c1ebf373ac412ad319f0d92db089765f7fa084d4274784bf0dca0df2e519689f
 
                 """;
 
