@@ -1,6 +1,7 @@
 package io.millrace.objectstore;
 
 import java.time.Duration;
+import java.util.function.BooleanSupplier;
 import software.amazon.awssdk.awscore.retry.AwsRetryStrategy;
 import software.amazon.awssdk.core.exception.SdkServiceException;
 import software.amazon.awssdk.retries.api.BackoffStrategy;
@@ -28,13 +29,19 @@ final class S3Retries {
                 .build();
     }
 
-    /** Returns the strategy of a command, which ends with its first failure. It waits for 30 to 60 s of overload. */
-    static RetryStrategy patient() {
+    /**
+     * Returns the strategy of a command, which ends with its first failure. It waits for 30 to 60 s of overload.
+     *
+     * @param hasSucceeded whether the endpoint is known to be right. A network error then counts as an outage too.
+     */
+    static RetryStrategy patient(BooleanSupplier hasSucceeded) {
         return AwsRetryStrategy.standardRetryStrategy().toBuilder()
                 .maxAttempts(10)
                 .circuitBreakerEnabled(false)
                 .backoffStrategy(SHORT)
-                .treatAsThrottling(failure -> failure instanceof SdkServiceException response && isOverload(response))
+                .treatAsThrottling(failure -> failure instanceof SdkServiceException response
+                        ? isOverload(response)
+                        : hasSucceeded.getAsBoolean())
                 .throttlingBackoffStrategy(
                         BackoffStrategy.exponentialDelayHalfJitter(Duration.ofMillis(250), DELAY_MAX))
                 .build();

@@ -15,8 +15,8 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
@@ -26,6 +26,7 @@ import software.amazon.awssdk.core.checksums.ResponseChecksumValidation;
 import software.amazon.awssdk.core.exception.ApiCallAttemptTimeoutException;
 import software.amazon.awssdk.core.exception.ApiCallTimeoutException;
 import software.amazon.awssdk.core.exception.RetryableException;
+import software.amazon.awssdk.core.exception.SdkServiceException;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.http.apache5.Apache5HttpClient;
 import software.amazon.awssdk.regions.Region;
@@ -57,9 +58,10 @@ final class S3Store implements ObjectStore {
 
     private final S3Location location;
     private final Duration attemptTimeout;
-    private final Supplier<RetryStrategy> retries;
+    private final Function<BooleanSupplier, RetryStrategy> retries;
     private @Nullable Client client;
     private boolean closed;
+    private volatile boolean hasSucceeded;
 
     private record Client(S3Client s3, S3Credentials credentials) {}
 
@@ -67,8 +69,13 @@ final class S3Store implements ObjectStore {
         void visit(ListObjectsV2Response page) throws IOException;
     }
 
-    /** @param attemptTimeout includes the transfer of the body. A request with its retries gets twice as long. */
-    S3Store(S3Location location, Duration attemptTimeout, Supplier<RetryStrategy> retries) {
+    /**
+     * Creates a store without any I/O.
+     *
+     * @param attemptTimeout includes the transfer of the body. A request with its retries gets twice as long.
+     * @param retries creates the strategy, from a check whether any request has succeeded yet
+     */
+    S3Store(S3Location location, Duration attemptTimeout, Function<BooleanSupplier, RetryStrategy> retries) {
         this.location = location;
         this.attemptTimeout = attemptTimeout;
         this.retries = retries;
@@ -76,7 +83,7 @@ final class S3Store implements ObjectStore {
 
     /** Returns the interface, so that the JVM verifies the caller without loading this class. */
     static ObjectStore open(S3Location location, boolean isForBroker) {
-        return new S3Store(location, Duration.ofMinutes(1), isForBroker ? S3Retries::brief : S3Retries::patient);
+        return new S3Store(location, Duration.ofMinutes(1), isForBroker ? _ -> S3Retries.brief() : S3Retries::patient);
     }
 
     @Override
@@ -200,10 +207,12 @@ final class S3Store implements ObjectStore {
                 _ -> "set ?region= in the URL or AWS_REGION, and check the AWS configuration";
         try {
             Client current = client();
-            advice = current.credentials()::adviceFor;
+            advice = current.credentials().advice();
             current.credentials().provider().resolveCredentials();
             advice = S3Store::adviceFor;
-            return request.apply(current.s3());
+            T result = request.apply(current.s3());
+            hasSucceeded = true;
+            return result;
         } catch (NoSuchKeyException e) {
             throw new MissingObjectException(urlOf(key));
         } catch (RuntimeException e) {
@@ -218,6 +227,9 @@ final class S3Store implements ObjectStore {
             return "the request timed out";
         }
         Throwable cause = Objects.requireNonNullElse(failure.getCause(), failure);
+        if (cause instanceof SdkServiceException response) {
+            return "HTTP " + response.statusCode();
+        }
         boolean hasSafeMessage = cause instanceof SocketException
                 || cause instanceof UnknownHostException
                 || cause instanceof SSLException;
@@ -280,7 +292,7 @@ final class S3Store implements ObjectStore {
                         Apache5HttpClient.builder().maxConnections(CONNECTIONS).socketTimeout(Duration.ofSeconds(15)))
                 .overrideConfiguration(requests -> requests.apiCallAttemptTimeout(attemptTimeout)
                         .apiCallTimeout(attemptTimeout.multipliedBy(2))
-                        .retryStrategy(retries.get()));
+                        .retryStrategy(retries.apply(() -> hasSucceeded)));
         location.option("endpoint").map(URI::create).ifPresent(builder::endpointOverride);
         return new Client(builder.build(), credentials);
     }

@@ -9,20 +9,29 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.SocketException;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import software.amazon.awssdk.core.exception.SdkClientException;
+import software.amazon.awssdk.retries.api.AcquireInitialTokenRequest;
+import software.amazon.awssdk.retries.api.RefreshRetryTokenRequest;
+import software.amazon.awssdk.retries.api.RefreshRetryTokenResponse;
+import software.amazon.awssdk.retries.api.RetryStrategy;
+import software.amazon.awssdk.retries.api.RetryToken;
 
 /** Tests the S3 store with invalid URLs, and against a server that misbehaves. */
 @Timeout(180)
@@ -108,6 +117,43 @@ class S3FaultTest {
         assertThat(statuses).isEmpty();
     }
 
+    @Test
+    void commandWaitsForTheNetworkOnlyAfterARequestHasSucceeded() throws IOException {
+        List<BooleanSupplier> checks = new ArrayList<>();
+        server.createContext("/", exchange -> {
+            exchange.sendResponseHeaders(204, -1);
+            exchange.close();
+        });
+
+        try (ObjectStore store = new S3Store(S3Location.of(URI.create(url)), Duration.ofMinutes(1), hasSucceeded -> {
+            checks.add(hasSucceeded);
+            assertThat(delaysAfterNetworkErrors(S3Retries.patient(hasSucceeded)))
+                    .isLessThan(Duration.ofSeconds(2));
+            return S3Retries.patient(hasSucceeded);
+        })) {
+            store.delete("a");
+        }
+
+        assertThat(delaysAfterNetworkErrors(S3Retries.patient(checks.getFirst())))
+                .isGreaterThan(Duration.ofSeconds(30));
+    }
+
+    /** Returns the sum of the delays before a strategy gives up. */
+    private static Duration delaysAfterNetworkErrors(RetryStrategy strategy) {
+        Duration sum = Duration.ZERO;
+        RetryToken token = strategy.acquireInitialToken(AcquireInitialTokenRequest.create("test"))
+                .token();
+        for (int attempt = 1; attempt < strategy.maxAttempts(); attempt++) {
+            RefreshRetryTokenResponse retry = strategy.refreshRetryToken(RefreshRetryTokenRequest.builder()
+                    .token(token)
+                    .failure(SdkClientException.create("failed", new SocketException("Connection reset")))
+                    .build());
+            token = retry.token();
+            sum = sum.plus(retry.delay());
+        }
+        return sum;
+    }
+
     /** A broker's check deletes the object that it has just written. */
     @Test
     void brokerWaitsForAStoreThatAllowsOneWritePerSecondToAKey() throws IOException {
@@ -155,7 +201,7 @@ class S3FaultTest {
         });
 
         try (ObjectStore store =
-                new S3Store(S3Location.of(URI.create(url)), Duration.ofMillis(700), S3Retries::brief)) {
+                new S3Store(S3Location.of(URI.create(url)), Duration.ofMillis(700), _ -> S3Retries.brief())) {
             assertThatThrownBy(() -> store.get("read", 0, 2)).hasMessageContaining("timed out");
             assertThatThrownBy(() -> store.put("write", new byte[16 << 20], 16 << 20))
                     .hasMessageContaining("timed out");

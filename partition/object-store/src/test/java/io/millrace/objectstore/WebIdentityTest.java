@@ -21,6 +21,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the credentials of a pod on EKS. One server on loopback plays S3, STS and the node's metadata service. */
 @Tag("slow")
@@ -104,14 +106,59 @@ class WebIdentityTest {
     }
 
     @Test
-    void podIdentityIsUsedAgainAfterItsAgentHasFailed() throws IOException {
+    void roleOfTheNodeNeverReplacesAPodIdentity() throws IOException {
         set("aws.containerCredentialsFullUri", endpoint + "/pod");
-        store.delete("a");
+        assertThatThrownBy(() -> store.delete("a")).hasMessageContainingAll("HTTP 400", "Pod Identity");
         issuesCredentials = true;
 
         store.delete("a");
 
-        assertThat(signers).last().isEqualTo("ROLE");
+        assertThat(signers).containsExactly("ROLE");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"default", "missing"})
+    void roleOfTheNodeNeverReplacesAProfile(String profile) throws IOException {
+        useProfile(profile, "[default]\nrole_arn = " + ROLE + "\ncredential_source = Ec2InstanceMetadata\n");
+
+        assertThatThrownBy(() -> store.delete("a"))
+                .hasMessageContaining("profile '" + profile + "'")
+                .hasMessageNotContaining("hunter2");
+        assertThat(signers).isEmpty();
+    }
+
+    @Test
+    void roleOfTheNodeNeverReplacesAnAccessKeyWithoutItsSecret() {
+        set("aws.accessKeyId", "KEY");
+
+        assertThatThrownBy(() -> store.delete("a")).hasMessageContaining("AWS_SECRET_ACCESS_KEY");
+        assertThat(signers).isEmpty();
+    }
+
+    @Test
+    void roleOfTheNodeIsUsedIfAProfileHasNoCredentials() throws IOException {
+        useProfile("regional", "[profile regional]\nregion = eu-west-1\n");
+
+        store.delete("a");
+
+        assertThat(signers).containsExactly("NODE");
+    }
+
+    @Test
+    void profileTakesPrecedenceOverAPodIdentity() throws IOException {
+        useProfile("default", "[default]\naws_access_key_id = KEY\naws_secret_access_key = secret\n");
+        set("aws.containerCredentialsFullUri", endpoint + "/pod");
+
+        store.delete("a");
+
+        assertThat(signers).containsExactly("KEY");
+    }
+
+    private void useProfile(String name, String config) throws IOException {
+        set("aws.profile", name);
+        set(
+                "aws.configFile",
+                Files.writeString(directory.resolve("config"), config).toString());
     }
 
     private void useWebIdentity() throws IOException {
