@@ -6,6 +6,7 @@ import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
+import io.millrace.cli.support.ShutdownHooks;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
 import io.millrace.copy.CopyException;
@@ -34,6 +35,10 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -47,6 +52,9 @@ import picocli.CommandLine.Option;
         synopsisSubcommandLabel = "COMMAND",
         description = "Back up a running cluster, and restore it.")
 public final class BackupCommands extends CommandGroup {
+    /** How long an interrupted command waits for the store. */
+    private static final long ABORT_TIMEOUT_SECONDS = 5;
+
     private static final String LOCATION = "Backup directory, file:///directory or s3://bucket/prefix.";
 
     public static CommandLine commandLine(Console console) {
@@ -56,6 +64,20 @@ public final class BackupCommands extends CommandGroup {
                 .addSubcommand(new Verify(console))
                 .addSubcommand(new Restore(console))
                 .addSubcommand(new Prune(console));
+    }
+
+    /** Handles SIGINT or SIGTERM, so that the next command need not wait for the lock. */
+    private static void abort(BackupDirectory directory) {
+        FutureTask<Boolean> release = new FutureTask<>(() -> {
+            directory.abort();
+            return true;
+        });
+        Thread.startVirtualThread(release);
+        try {
+            release.get(ABORT_TIMEOUT_SECONDS, TimeUnit.SECONDS);
+        } catch (ExecutionException | TimeoutException | InterruptedException e) {
+            // The lock expires, like that of a killed command.
+        }
     }
 
     /** A command that copies records. */
@@ -124,14 +146,16 @@ public final class BackupCommands extends CommandGroup {
             try (BackupDirectory directory = BackupDirectory.at(location)) {
                 Duration pause = allowPartialTransactions ? Duration.ZERO : commitPause;
                 BackupRun run = new BackupRun(client, directory, console, progress, pause);
-                int point = run.run();
-                console.report("created restore point " + point + " in " + directory.url() + "; copied "
-                        + progress.total() + "\n");
-                if (!run.failedTopics().isEmpty()) {
-                    throw new CliException("restore point " + point + " lacks the topics "
-                            + String.join(", ", run.failedTopics())
-                            + ", but has all others. Fix the causes, and repeat the command");
-                }
+                ShutdownHooks.run(() -> abort(directory), () -> {
+                    int point = run.run();
+                    console.report("created restore point " + point + " in " + directory.url() + "; copied "
+                            + progress.total() + "\n");
+                    if (!run.failedTopics().isEmpty()) {
+                        throw new CliException("restore point " + point + " lacks the topics "
+                                + String.join(", ", run.failedTopics())
+                                + ", but has all others. Fix the causes, and repeat the command");
+                    }
+                });
             } catch (IOException e) {
                 throw new CliException("cannot write the backup: " + reason(e)
                         + ". Earlier restore points are unchanged. Fix the cause, and repeat the command to resume");
@@ -424,19 +448,23 @@ public final class BackupCommands extends CommandGroup {
                     age == null ? OptionalLong.empty() : OptionalLong.of(System.currentTimeMillis() - age.toMillis());
             try (BackupDirectory directory = BackupDirectory.at(location)) {
                 directory.readManifest(); // Leaves no lock in a directory that is not a backup.
-                Closeable lock = dryRun ? () -> {} : directory.lock();
-                try (lock) {
-                    PrunePlan plan = PrunePlan.of(directory, keep == null ? 1 : keep, before);
-                    if (!dryRun) {
-                        plan.apply(directory);
-                    }
-                    console.report((dryRun ? "would delete " : "deleted ")
-                            + Text.count(plan.points(), "restore point", "restore points")
-                            + " and " + Text.count(plan.garbage().size(), "file", "files") + ", leaving "
-                            + Text.count(plan.remaining().points().size(), "point", "points") + "\n");
-                }
+                ShutdownHooks.run(() -> abort(directory), () -> prune(directory, before));
             } catch (IOException e) {
                 throw new CliException("cannot prune the backup: " + reason(e) + ". Fix the cause, and repeat it");
+            }
+        }
+
+        private void prune(BackupDirectory directory, OptionalLong before) throws IOException {
+            Closeable lock = dryRun ? () -> {} : directory.lock();
+            try (lock) {
+                PrunePlan plan = PrunePlan.of(directory, keep == null ? 1 : keep, before);
+                if (!dryRun) {
+                    plan.apply(directory);
+                }
+                console.report((dryRun ? "would delete " : "deleted ")
+                        + Text.count(plan.points(), "restore point", "restore points")
+                        + " and " + Text.count(plan.garbage().size(), "file", "files") + ", leaving "
+                        + Text.count(plan.remaining().points().size(), "point", "points") + "\n");
             }
         }
     }

@@ -105,6 +105,11 @@ public final class BackupDirectory implements Closeable {
         return lock.acquire();
     }
 
+    /** Releases the lock of a bucket, and lets the writer's next request fail. Any thread may call this method. */
+    public void abort() throws IOException {
+        lock.abort();
+    }
+
     public Manifest readManifest() throws IOException {
         return findManifest().orElseThrow(() -> new CopyException(url() + " is not a backup: it has no manifest"));
     }

@@ -13,6 +13,7 @@ import io.millrace.objectstore.ObjectStore;
 import io.millrace.objectstore.ObjectStores;
 import io.millrace.protocol.Bytes;
 import java.io.ByteArrayOutputStream;
+import java.io.Closeable;
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
@@ -223,7 +224,45 @@ class BackupDirectoryTest {
         newLock().acquireLease().close();
 
         assertThatThrownBy(holder::renew).hasMessageContaining("has been removed");
-        assertThat(store.directories("")).isEmpty();
+        assertThat(lockKeys()).singleElement().asString().endsWith(".released");
+    }
+
+    @Test
+    void lateLeaseDoesNotStopTheNextHolderAndNothingAccumulates() throws IOException {
+        Closeable first = newLock().acquireLease();
+        String late = lockKeys().getFirst();
+        first.close();
+        BackupLock holder = newLock();
+        holder.acquireLease();
+        store.put(late, new byte[0], 0);
+
+        nowMillis += BackupLock.LEASE_MILLIS - 1;
+        holder.renew();
+
+        assertThat(lockKeys()).hasSize(2).doesNotContain(late);
+        assertThatThrownBy(newLock()::acquireLease).hasMessageContaining("is writing to");
+        nowMillis += BackupLock.LEASE_MILLIS - 1;
+        holder.renew();
+        assertThat(lockKeys()).hasSize(1);
+    }
+
+    @Test
+    void abortAdmitsTheNextWriterAndStopsTheHolder() throws IOException {
+        BackupLock holder = newLock();
+        Closeable held = holder.acquireLease();
+
+        holder.abort();
+        newLock().acquireLease();
+
+        assertThatThrownBy(holder::renew).hasMessageContaining("interrupted");
+        held.close();
+        assertThatThrownBy(newLock()::acquireLease).hasMessageContaining("is writing to");
+    }
+
+    private List<String> lockKeys() throws IOException {
+        List<String> keys = new ArrayList<>();
+        store.forEachKey("locks/", keys::add);
+        return keys;
     }
 
     @Test

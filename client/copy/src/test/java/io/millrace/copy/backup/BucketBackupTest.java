@@ -1,6 +1,7 @@
 package io.millrace.copy.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.copy.backup.Manifest.RestorePoint;
@@ -39,6 +40,21 @@ class BucketBackupTest {
         for (Request request : bucket.takeRequests()) {
             bucket.applyLate(request);
             assertIntact(1, 2);
+        }
+    }
+
+    @Test
+    void lateLeaseBlocksNoLaterWriter() throws IOException {
+        create(1);
+        bucket.fail(request -> request.method().equals("PUT") && request.key().matches("locks/[\\w-]+"));
+        assertThatThrownBy(() -> create(2)).hasMessageContaining("Injected");
+        bucket.fail(request -> false);
+        bucket.takeRequests().stream()
+                .filter(request -> request.method().equals("PUT"))
+                .forEach(bucket::applyLate);
+
+        try (BackupDirectory other = BackupDirectory.at(bucket.url())) {
+            assertThatCode(() -> other.lock().close()).doesNotThrowAnyException();
         }
     }
 
