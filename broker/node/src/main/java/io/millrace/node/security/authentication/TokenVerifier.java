@@ -124,10 +124,11 @@ final class TokenVerifier {
     /** A token with an aud claim is valid only for those services, whatever its other claims say (RFC 7519, 4.1.3). */
     private void checkAudience(JWTClaimsSet claims) {
         String name = claims.getAudience().isEmpty() ? settings.audienceClaim() : "aud";
-        List<String> audiences = switch (claims.getClaim(name)) {
+        List<?> audiences = switch (claims.getClaim(name)) {
             case String scopes when name.equals("scope") -> List.of(scopes.split(" ", -1));
             case String single -> List.of(single);
-            case null, default -> claims.getAudience();
+            case List<?> several -> several;
+            case null, default -> List.of();
         };
         if (!audiences.contains(settings.audience())) {
             throw invalid("has the wrong audience; its " + name + " claim must include millrace.security.oauth.audience"

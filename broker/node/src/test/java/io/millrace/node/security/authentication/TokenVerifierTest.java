@@ -93,6 +93,15 @@ class TokenVerifierTest {
     }
 
     @Test
+    void scopeMayBeAnArray() throws JOSEException {
+        verifier = newVerifier("scope");
+
+        assertThat(verify(sign(claims().claim("aud", null).claim("scope", List.of("openid", "millrace")), key)))
+                .isCompleted();
+        assertRejected(sign(claims().claim("aud", null).claim("scope", List.of("openid", 1)), key), "its scope claim");
+    }
+
+    @Test
     void tokenCannotNameABroker() throws JOSEException {
         Session session = verify(sign(claims().subject("Broker:1"), key)).join();
 
