@@ -8,12 +8,14 @@ import io.millrace.broker.listener.net.http1.Http1Response;
 import io.millrace.broker.listener.net.http1.HttpException;
 import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.common.dispatch.Tenant;
+import io.millrace.errors.RequestError;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.text.TextInput;
 import io.millrace.requests.Apis;
 import io.millrace.requests.health.Readiness;
 import io.netty.handler.codec.http.HttpMethod;
-import java.nio.charset.StandardCharsets;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -103,7 +105,7 @@ final class ManagementRoutes {
         String body = "";
         if (!endpoint.method().equals(HttpMethod.GET)) {
             checkMayChange(request, allowsChanges || !endpoint.isChange());
-            body = new String(call.body(), StandardCharsets.UTF_8);
+            body = textOf(call.body());
         }
         Executor executor = Tenant.current().on(dispatcher);
         CompletionStage<Http1Response> response = endpoint.handler()
@@ -114,6 +116,15 @@ final class ManagementRoutes {
         return RegistryResponses.matches(request)
                 ? response.thenApply(json -> json.withContentType(RegistryResponses.contentType(request)))
                 : response;
+    }
+
+    /** A body is often a file that a user has saved. Its size was limited when it was received. */
+    private static String textOf(byte[] body) {
+        try {
+            return TextInput.decode(body);
+        } catch (IOException e) {
+            throw new RequestError.InvalidRequest("body", String.valueOf(e.getMessage())).asException();
+        }
     }
 
     /**

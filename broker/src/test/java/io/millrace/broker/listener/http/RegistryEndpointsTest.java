@@ -13,6 +13,7 @@ import io.millrace.protocol.Version;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.charset.Charset;
 import java.util.Base64;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -123,6 +124,25 @@ class RegistryEndpointsTest extends SingleBrokerTestBase {
         assertThat(send("GET /subjects/whole/versions/1/schema").body()).contains("message Whole");
         expect("GET /subjects/part/versions/1/referencedby", "[" + id + "]");
         refused(42206, "DELETE /subjects/part");
+    }
+
+    /** All endpoints with a JSON body share its decoding. */
+    @ParameterizedTest
+    @CsvSource({"UTF-8, 200, Zürich", "UTF-16LE, 200, Zürich", "ISO-8859-1, 400, not valid UTF-8"})
+    void bodyIsReadLikeASavedFile(Charset encoding, int status, String expected) throws Exception {
+        String mark = encoding.newEncoder().canEncode('\ufeff') ? "\ufeff" : "";
+        String body = mark + "{'schema':'{\\'type\\':\\'int\\',\\'city\\':\\'Zürich\\'}'}\r\n".replace('\'', '"');
+        String path = "/subjects/saved-" + encoding + "/versions";
+        HttpRequest request = HttpRequest.newBuilder(broker.httpUri(path))
+                .header("Content-Type", TYPE)
+                .POST(HttpRequest.BodyPublishers.ofString(body, encoding))
+                .build();
+
+        HttpResponse<String> response = CLIENT.send(request, HttpResponse.BodyHandlers.ofString());
+
+        assertThat(response.statusCode()).as(response.body()).isEqualTo(status);
+        assertThat(status == 200 ? send("GET " + path + "/1").body() : response.body())
+                .contains(expected);
     }
 
     @Test

@@ -52,11 +52,17 @@ public final class TextInput {
      */
     public static Optional<String> read(InputStream in, int bytesMax) throws IOException {
         byte[] bytes = asUtf8(in).readNBytes(bytesMax + 1);
-        if (bytes.length > bytesMax) {
-            return Optional.empty();
-        }
+        return bytes.length > bytesMax ? Optional.empty() : Optional.of(decodeUtf8(bytes));
+    }
+
+    /** Like {@link #read}, for input that is already in memory. */
+    public static String decode(byte[] input) throws IOException {
+        return decodeUtf8(asUtf8(new ByteArrayInputStream(input)).readAllBytes());
+    }
+
+    private static String decodeUtf8(byte[] bytes) throws IOException {
         try {
-            return Optional.of(UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString());
+            return UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
         } catch (CharacterCodingException e) {
             throw invalid(UTF_8, e);
         }
