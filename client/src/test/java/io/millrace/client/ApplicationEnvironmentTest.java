@@ -95,6 +95,14 @@ class ApplicationEnvironmentTest {
         }
     }
 
+    /** The JVM warns if a library loads native code that the application has not allowed. */
+    @Test
+    void printsNoWarningWithoutJvmOptions(@TempDir Path directory) throws Exception {
+        assertApplicationWrites(directory, cluster.bootstrap(), "-cp", CLASS_PATH);
+
+        assertThat(directory.resolve("output")).content().doesNotContain("WARNING");
+    }
+
     private void assertApplicationWrites(Path directory, String bootstrap, String... jvmOptions) throws Exception {
         Path java = Path.of(System.getProperty("java.home"), "bin", "java");
         List<String> command = new ArrayList<>(List.of(java.toString(), "-XX:TieredStopAtLevel=1"));

@@ -39,6 +39,15 @@ public final class ClientSockets implements AutoCloseable {
 
     private static final AtomicLong SOCKETS_CREATED = new AtomicLong();
 
+    static {
+        // gRPC loads Netty's epoll library when its first channel is built, although these sockets do not use it. The
+        // JVM warns about that unless the application has allowed native access. This property, which applies to all
+        // users of grpc-netty-shaded, is the only way to prevent it.
+        if (!NioSocketChannel.class.getModule().isNativeAccessEnabled()) {
+            System.getProperties().putIfAbsent("io.grpc.netty.shaded.io.netty.transport.noNative", "true");
+        }
+    }
+
     @SuppressWarnings("deprecation") // An application may bring an older gRPC, which lacks the replacement.
     private final EventLoopGroup threads = new io.grpc.netty.shaded.io.netty.channel.nio.NioEventLoopGroup(
             Math.min(THREADS_MAX, Runtime.getRuntime().availableProcessors()),
