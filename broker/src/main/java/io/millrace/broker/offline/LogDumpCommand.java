@@ -13,6 +13,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.text.TerminalText;
 import io.millrace.raft.log.LogCorruptedException;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.membership.MembershipCodec;
@@ -55,6 +56,7 @@ final class LogDumpCommand implements Callable<Integer> {
     }
 
     private final PrintStream out;
+    private final boolean outIsTerminal;
     private final PrintStream errors;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -79,8 +81,9 @@ final class LogDumpCommand implements Callable<Integer> {
 
     private long omitted;
 
-    LogDumpCommand(PrintStream out, PrintStream errors) {
+    LogDumpCommand(PrintStream out, boolean outIsTerminal, PrintStream errors) {
         this.out = out;
+        this.outIsTerminal = outIsTerminal;
         this.errors = errors;
     }
 
@@ -116,7 +119,7 @@ final class LogDumpCommand implements Callable<Integer> {
                     throw new ToolException(store.urlOf("") + " has no tiered topics. Check the URL");
                 }
                 for (String topic : topics) {
-                    printLine(Bytes.utf8(store.urlOf(topic) + query));
+                    printEscaped(store.urlOf(topic) + query);
                 }
             } else if (url.group("partition") != null) {
                 dumpPartition(store, url.group("topic"), Integer.parseInt(url.group("partition")));
@@ -179,7 +182,7 @@ final class LogDumpCommand implements Callable<Integer> {
 
     private void dump(OfflineLog log) throws IOException {
         if (format == Format.ENTRIES || log.isMetadata()) {
-            log.forEachEntry(entry -> printLine(Bytes.utf8(describe(entry, log.isMetadata()))));
+            log.forEachEntry(entry -> printEscaped(describe(entry, log.isMetadata())));
             return;
         }
         ProducerState state = log.producerState();
@@ -202,12 +205,24 @@ final class LogDumpCommand implements Callable<Integer> {
         }
         for (StoredRecord record : batch.records()) {
             if (record.offset() >= first) {
-                printLine(
-                        format == Format.JSON
-                                ? toJson(record, partition)
-                                : Objects.requireNonNullElse(record.value(), Bytes.EMPTY));
+                print(record, partition);
             }
         }
+    }
+
+    private void print(StoredRecord record, OptionalInt partition) throws IOException {
+        Bytes value = Objects.requireNonNullElse(record.value(), Bytes.EMPTY);
+        if (format == Format.JSON) {
+            printEscaped(toJson(record, partition));
+        } else if (outIsTerminal) {
+            printEscaped(value.toUtf8());
+        } else {
+            printLine(value);
+        }
+    }
+
+    private void printEscaped(String line) throws IOException {
+        printLine(Bytes.utf8(TerminalText.escape(line)));
     }
 
     private void printLine(Bytes line) throws IOException {
@@ -235,7 +250,7 @@ final class LogDumpCommand implements Callable<Integer> {
     }
 
     /** Uses the field names of {@code millrace consume --format json}. */
-    private static Bytes toJson(StoredRecord record, OptionalInt partition) {
+    private static String toJson(StoredRecord record, OptionalInt partition) {
         ObjectNode json = JsonNodeFactory.instance.objectNode();
         partition.ifPresent(number -> json.put("partition", number));
         json.put("offset", record.offset()).put("timestampMillis", record.timestampMillis());
@@ -244,7 +259,7 @@ final class LogDumpCommand implements Callable<Integer> {
         for (Header header : record.headers()) {
             put(json.withArrayProperty("headers").addObject().put("key", header.key()), "value", header.value());
         }
-        return Bytes.utf8(json.toString());
+        return json.toString();
     }
 
     private static void put(ObjectNode json, String name, @Nullable Bytes bytes) {

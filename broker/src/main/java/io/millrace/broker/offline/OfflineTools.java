@@ -3,6 +3,7 @@ package io.millrace.broker.offline;
 import io.millrace.broker.logging.Logging;
 import io.millrace.node.config.InvalidSettingsException;
 import io.millrace.node.storage.StartupException;
+import io.millrace.protocol.text.TerminalText;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.AccessDeniedException;
@@ -31,14 +32,16 @@ public final class OfflineTools {
     /** Runs {@code bin/millrace log} or {@code bin/millrace recover}. */
     public static void main(String[] arguments) {
         Logging.selectConfiguration();
-        System.exit(run(System.out, System.err, arguments));
+        System.exit(run(System.out, TerminalText.isStandardOutputTerminal(), System.err, arguments));
     }
 
-    /** Runs a command, and returns its exit code. */
-    public static int run(PrintStream out, PrintStream errors, String... arguments) {
+    /** Runs a command, and returns its exit code. Its messages are {@linkplain TerminalText escaped}. */
+    public static int run(PrintStream stdout, boolean outIsTerminal, PrintStream stderr, String... arguments) {
+        PrintStream out = TerminalText.escaping(stdout);
+        PrintStream errors = TerminalText.escaping(stderr);
         return new CommandLine(new OfflineTools())
                 .addSubcommand(new CommandLine(new LogCommands())
-                        .addSubcommand(new LogDumpCommand(out, errors))
+                        .addSubcommand(new LogDumpCommand(stdout, outIsTerminal, errors))
                         .addSubcommand(new LogVerifyCommand(out))
                         .addSubcommand(new AcceptLossCommand(out)))
                 .addSubcommand(new RecoverCommand(out))

@@ -237,6 +237,19 @@ class OfflineToolsTest {
     }
 
     @Test
+    void dumpEscapesControlCharactersExceptInValuesForAPipe() throws IOException {
+        Path orders = replica(1, ORDERS);
+        String value = "\u001b[2J\u009b\u202e";
+        String escaped = "\\u001B[2J\\u009B\\u202E";
+        append(orders, 1, batch(value).build());
+
+        assertThat(run(0, "log dump " + orders)).contains(escaped);
+        assertThat(run(0, "log dump --format value " + orders)).endsWith(value + "\n");
+        assertThat(run(0, true, "log dump --format value " + orders)).endsWith(escaped + "\n");
+        assertThat(run(1, "log dump " + orders + "\u009b")).contains("\\u009B");
+    }
+
+    @Test
     void dumpReadsTheCompactedLogAndOmitsUncommittedTransactions() throws IOException {
         Path orders = replica(1, ORDERS);
         short epoch = 0;
@@ -408,9 +421,13 @@ class OfflineToolsTest {
     }
 
     private static String run(int exitCode, String command) {
+        return run(exitCode, false, command);
+    }
+
+    private static String run(int exitCode, boolean onTerminal, String command) {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         PrintStream out = new PrintStream(bytes, true, UTF_8);
-        assertThat(OfflineTools.run(out, out, CommandWords.split(command)))
+        assertThat(OfflineTools.run(out, onTerminal, out, CommandWords.split(command)))
                 .as(bytes.toString(UTF_8))
                 .isEqualTo(exitCode);
         return bytes.toString(UTF_8);

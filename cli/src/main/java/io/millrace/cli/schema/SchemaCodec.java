@@ -1,10 +1,10 @@
 package io.millrace.cli.schema;
 
 import io.millrace.cli.support.CliException;
-import io.millrace.cli.support.TerminalText;
 import io.millrace.client.admin.schema.SchemaAdmin;
 import io.millrace.copy.schema.SchemaImporter;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.text.TerminalText;
 import io.millrace.schema.Schemas;
 import io.millrace.schema.WireFormat;
 import io.millrace.schema.format.Budget;

@@ -1,6 +1,7 @@
 package io.millrace.cli.support;
 
 import io.millrace.copy.CopyListener;
+import io.millrace.protocol.text.TerminalText;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;
@@ -15,7 +16,9 @@ import java.util.function.Function;
 
 /**
  * The standard streams and the environment of a command. Text is {@linkplain TerminalText escaped} on both streams,
- * because much of it comes from other users. Only data that a script may process stays exact.
+ * because much of it comes from other users. Only data that a script may process stays exact. {@link Table} and
+ * {@link Json} escape their text too. A command only needs {@link TerminalText#escapeLine}, for a value outside a table
+ * that must not start a new line.
  *
  * @param in standard input
  * @param out unbuffered standard output, which escapes nothing
@@ -47,21 +50,14 @@ public record Console(
         this(in, out, err, environment, false, errIsTerminal, prompt -> Optional.empty());
     }
 
-    /**
-     * Returns the console of this process. The launcher passes in which streams are terminals, because Java cannot
-     * detect that for a single stream. Without the launcher, as on Windows, standard output counts as a terminal only
-     * if standard input is one too.
-     */
+    /** Returns the console of this process. The launcher passes in which streams are terminals. */
     public static Console ofProcess() {
         return new Console(
                 System.in,
                 new FileOutputStream(FileDescriptor.out),
                 new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8),
                 System.getenv(),
-                Boolean.getBoolean("millrace.stdout.terminal")
-                        || Optional.ofNullable(System.console())
-                                .filter(java.io.Console::isTerminal)
-                                .isPresent(),
+                TerminalText.isStandardOutputTerminal(),
                 Boolean.getBoolean("millrace.stderr.terminal"),
                 prompt -> Optional.ofNullable(System.console())
                         .map(terminal -> terminal.readPassword("%s", prompt))

@@ -1,5 +1,6 @@
 package io.millrace.cli.support;
 
+import io.millrace.protocol.text.TerminalText;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;

@@ -358,7 +358,7 @@ class TieredRestoreTest {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         String[] all =
                 Stream.concat(Stream.of("log", "dump"), Stream.of(arguments)).toArray(String[]::new);
-        assertThat(OfflineTools.run(new PrintStream(out, true, UTF_8), System.err, all))
+        assertThat(OfflineTools.run(new PrintStream(out, true, UTF_8), false, System.err, all))
                 .isZero();
         return out.toString(UTF_8);
     }

@@ -1,4 +1,4 @@
-/** The reading of text files that users supply, such as passwords, certificates, schemas and records. */
+/** The reading of text that users supply, such as passwords, schemas and records, and its escaping for terminals. */
 @NullMarked
 package io.millrace.protocol.text;
 

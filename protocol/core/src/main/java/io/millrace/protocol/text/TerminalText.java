@@ -1,9 +1,11 @@
-package io.millrace.cli.support;
+package io.millrace.protocol.text;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.io.Console;
 import java.io.PrintStream;
 import java.util.HexFormat;
+import java.util.Optional;
 import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -11,14 +13,22 @@ import org.jspecify.annotations.Nullable;
  * The escaping of characters that a terminal would interpret: the C0 and C1 controls, and the bidirectional controls,
  * which could reverse the rest of a line. Each becomes a Unicode escape as in JSON, so an escaped JSON document has the
  * same value. Escaping twice changes nothing.
- *
- * <p>{@link Console}, {@link Table} and {@link Json} escape all their text. A command only needs {@link #escapeLine},
- * for a value outside a table that must not start a new line.
  */
 public final class TerminalText {
     private static final HexFormat HEX = HexFormat.of().withUpperCase();
 
     private TerminalText() {}
+
+    /**
+     * Returns whether standard output is a terminal. The launcher passes that in, because Java cannot detect it for a
+     * single stream. Otherwise, as on Windows, standard output counts as a terminal only if standard input is one too.
+     */
+    public static boolean isStandardOutputTerminal() {
+        return Boolean.getBoolean("millrace.stdout.terminal")
+                || Optional.ofNullable(System.console())
+                        .filter(Console::isTerminal)
+                        .isPresent();
+    }
 
     /** Escapes all control characters except tabs and line ends, which are LF and CRLF. */
     public static String escape(String text) {
