@@ -10,10 +10,13 @@ import io.millrace.protocol.v1.MessageCounts;
 import io.millrace.protocol.v1.PurgeShareGroupRequest;
 import io.millrace.protocol.v1.QueueServiceGrpc;
 import io.millrace.protocol.v1.ShareGroupDescription;
+import io.millrace.protocol.v1.ShareGroupMember;
 import io.millrace.protocol.v1.ShareGroupTopic;
 import io.millrace.testing.Await;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -108,6 +111,24 @@ class QueueModelTest extends SqsTestBase {
                 .isTrue();
         sqs.deleteQueue(request -> request.queueUrl(url));
         assertThat(broker.http("/metrics").body()).doesNotContain("group=\"photos\"");
+    }
+
+    @Test
+    void workersThatWaitOnOneHostAreCountedSeparately() {
+        String url = create("waiting", Map.of());
+        try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            var polls = Stream.generate(() -> CompletableFuture.supplyAsync(() -> receive(url), threads))
+                    .limit(3)
+                    .toList();
+            Await.until("three workers wait", () -> describe("waiting").getMembersCount() == 3);
+            polls.forEach(
+                    poll -> sqs.sendMessage(request -> request.queueUrl(url).messageBody("x")));
+            polls.forEach(CompletableFuture::join);
+        }
+
+        assertThat(describe("waiting").getMembersList())
+                .map(ShareGroupMember::getLeased)
+                .containsExactly(1, 1, 1);
     }
 
     @Test
