@@ -46,7 +46,7 @@ exit /b %ERRORLEVEL%
 
 :broker
 set FLAGS="@%OPTIONS%\common.options" "@%OPTIONS%\broker.options"
-if "%MILLRACE_QUICKSTART_HEAP%"=="elastic" set FLAGS=%FLAGS% "@%OPTIONS%\elastic-heap.options"
+if "%MILLRACE_QUICKSTART_HEAP%"=="fixed" set FLAGS=%FLAGS% "@%OPTIONS%\fixed-heap.options"
 if defined MILLRACE_CLASSPATH set "BROKER_PATH=%BROKER_PATH%;%MILLRACE_CLASSPATH%"
 rem Removes the words 'broker start'. SHIFT would also split -Dkey=value at the equals sign.
 set ARGUMENTS=%*

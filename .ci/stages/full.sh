@@ -68,6 +68,8 @@ stage_ecosystem() {
     check_sqs_through_each_kill --secure
     echo "== queue definitions with Terraform"
     .ci/terraform
+    echo "== a damaged class archive"
+    .ci/aot-cache --damaged
 }
 
 stage_platforms() {

@@ -16,6 +16,8 @@ stage_slow() {
 
 stage_cluster() {
     require_test_programs
+    build
+    bin/millrace class-archives
     run_tests slow 'slow & !seeds & !mutants' -pl tests/cluster
 }
 
@@ -47,6 +49,7 @@ stage_quickstart() {
     chmod -R a-w "$work"/millrace-*
     chmod a+rx "$work"
     mkdir -m 777 "$work/home"
+    touch "$work/home/.cache" # leaves no place for class archives, whose training would slow the other lanes
     launcher=$(echo "$work"/millrace-*/bin/millrace)
     installed "$launcher" quickstart | tee "$log"
     echo "== Kafka clients, beside the next steps" # StreamsSmokeTest mostly waits
@@ -97,8 +100,8 @@ stage_secure() {
     bin/millrace schema register piped-value <(echo '"long"') --type avro
     .ci/sqs --secure "$work/grown/security" .ci/schemas "$work/grown"
     bin/millrace quickstart stop --data-dir "$work/grown"
-    echo "== the class archive"
-    .ci/class-lists --check
+    echo "== the AOT cache"
+    .ci/aot-cache
 }
 
 chaos() {

@@ -14,14 +14,19 @@ read_options common
 COMMON_FLAGS=("${OPTIONS[@]}")
 read_options broker
 BROKER_FLAGS=("${OPTIONS[@]}")
-read_options elastic-heap
-ELASTIC_HEAP_FLAGS=("${OPTIONS[@]}")
+read_options fixed-heap
+FIXED_HEAP_FLAGS=("${OPTIONS[@]}")
+
+# Whether the user has given an option that matches the pattern, also in Java's own variables.
+# Usage: has_option PATTERN USER_OPTIONS
+has_option() {
+  [[ "$2 ${JAVA_TOOL_OPTIONS:-} ${JDK_JAVA_OPTIONS:-} ${_JAVA_OPTIONS:-}" =~ $1 ]]
+}
 
 # Prints the option that selects this collector, unless the user has selected one. The JVM refuses to start with two.
 # The second argument has the user's options.
 default_collector() {
-  local pattern='-XX:\+Use(Serial|Parallel|G1|Z|Shenandoah|Epsilon)GC'
-  [[ "$2 ${JAVA_TOOL_OPTIONS:-} ${JDK_JAVA_OPTIONS:-} ${_JAVA_OPTIONS:-}" =~ $pattern ]] || echo "-XX:+Use$1GC"
+  has_option '-XX:\+Use(Serial|Parallel|G1|Z|Shenandoah|Epsilon)GC' "$2" || echo "-XX:+Use$1GC"
 }
 
 # Prints the user's options for a broker. The CLI does not get those in MILLRACE_BROKER_JAVA_OPTS, so that it can run in
@@ -56,17 +61,18 @@ scaled_heap_mib() {
   echo $((mib < 1024 ? 1024 : mib > 8192 ? 8192 : mib))
 }
 
-# Sets SERVER_FLAGS. The argument is the kind of heap: 'fixed' or 'elastic' for JVMs that share a machine, or 'scaled'
-# for a fixed heap that is larger on a large machine. The last needs JAVA.
+# Sets SERVER_FLAGS. The argument is the kind of heap: 'scaled' for a limit that is higher on a large machine, 'shared'
+# for mostly idle JVMs that share a machine, or 'fixed' for benchmarks. The first needs JAVA.
 server_flags() {
   SERVER_FLAGS=("${COMMON_FLAGS[@]}" "${BROKER_FLAGS[@]}")
   # With less than 2 GiB or one core, the JVM would choose the serial collector.
   # shellcheck disable=SC2207 # It prints one word or none.
   SERVER_FLAGS+=($(default_collector G1 "$(broker_java_options)"))
+  # The JVM refuses to start with a minimum above the initial size.
+  has_option '-Xms|-XX:(Initial|Min)HeapSize' "$(broker_java_options)" || SERVER_FLAGS+=(-XX:MinHeapSize=128m)
   if [ "$1" = scaled ]; then SERVER_FLAGS+=("-XX:ErgoHeapSizeLimit=$(scaled_heap_mib)m"); fi
-  if [ "$1" = elastic ]; then
-    SERVER_FLAGS+=("${ELASTIC_HEAP_FLAGS[@]}")
-  elif has_huge_pages; then
+  if [ "$1" = fixed ]; then SERVER_FLAGS+=("${FIXED_HEAP_FLAGS[@]}"); fi
+  if [ "$1" != shared ] && has_huge_pages; then
     SERVER_FLAGS+=(-XX:+UseTransparentHugePages)
     # Use them for the log's off-heap write buffers too, unless the user has set this tunable.
     case "${GLIBC_TUNABLES:-}" in

@@ -24,7 +24,8 @@ RUN install -D /opt/millrace/docker/testcontainers.sh /etc/kafka/docker/run
 USER 10001
 ENV PATH=/opt/millrace/bin:$PATH \
     XDG_CACHE_HOME=/var/cache
-# The class archives shorten the start of a broker. The image may run under another user id.
+# A training run creates the AOT cache, with which a broker starts and warms up faster.
+# The image may run under another user id.
 RUN millrace class-archives && chmod -R a+rX /var/cache/millrace
 VOLUME /data
 ENV MILLRACE_DATA_DIR=/data \

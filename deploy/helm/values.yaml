@@ -70,7 +70,7 @@ serviceAccountName: default
 
 # Further broker settings in HOCON, such as "millrace.retention-time = 7 days".
 config: ""
-# The brokers' JVM options, such as -Xmx4g. The default heap is 1 GiB with the resources below. With a memory limit
+# The brokers' JVM options, such as -Xmx4g. The heap's limit is 1 GiB with the resources below. With a memory limit
 # above 4 GiB and more than two cores, it grows to 512 MiB per core, up to a quarter of that limit and 8 GiB.
 javaOptions: ""
 

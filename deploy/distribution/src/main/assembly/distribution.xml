@@ -19,8 +19,7 @@
       <directory>${project.basedir}/../..</directory>
       <outputDirectory/>
       <includes>
-        <include>bin/lib/archives.sh</include>
-        <include>bin/lib/*.classlist</include>
+        <include>bin/lib/aot-*.sh</include>
         <include>bin/lib/jvm.sh</include>
         <include>bin/lib/jvm/*.options</include>
         <include>bin/millrace.cmd</include>

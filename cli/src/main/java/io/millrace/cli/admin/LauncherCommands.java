@@ -35,7 +35,7 @@ public final class LauncherCommands {
         }
     }
 
-    /** The command that creates the class data sharing archives. */
+    /** The command that creates the broker's AOT cache and the CLI's class archive. */
     @Command(
             name = "class-archives",
             description = "Create the archives with which the broker and the CLI start faster.")

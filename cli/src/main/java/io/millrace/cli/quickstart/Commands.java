@@ -16,13 +16,13 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** The CLI's other commands, which run in this JVM and are directed to the quickstart's cluster. */
-final class Commands {
+/** The CLI's other commands, which run in this JVM and are directed to one cluster. */
+public final class Commands {
     private final ToIntBiFunction<Console, String[]> cli;
     private final Console console;
     private final Map<String, String> environment;
 
-    Commands(ToIntBiFunction<Console, String[]> cli, Console console, Map<String, String> environment) {
+    public Commands(ToIntBiFunction<Console, String[]> cli, Console console, Map<String, String> environment) {
         this.cli = cli;
         this.console = console;
         this.environment = environment;
@@ -45,7 +45,7 @@ final class Commands {
     }
 
     /** Runs a command that prints to the console. */
-    void run(String... arguments) {
+    public void run(String... arguments) {
         runTo(console.out(), arguments);
     }
 
@@ -62,7 +62,7 @@ final class Commands {
     }
 
     /** Creates a client with the same settings as the commands have. */
-    MillraceClient client() {
+    public MillraceClient client() {
         return CommandLine.populateCommand(new NoArguments()).connection.client(consoleTo(console.out()));
     }
 

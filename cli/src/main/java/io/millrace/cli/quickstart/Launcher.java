@@ -37,7 +37,7 @@ record Launcher(Path home, String typedName) {
         return IS_WINDOWS ? childJvm(script) : script.toHandle();
     }
 
-    /** Shortens later starts and commands. Once per build, this takes up to a minute of idle CPU time. */
+    /** Shortens later starts and commands. Once per build, this takes up to two minutes of idle CPU time. */
     void createClassArchives(Map<String, String> environment) {
         if (IS_WINDOWS) {
             return;

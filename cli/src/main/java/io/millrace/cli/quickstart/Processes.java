@@ -32,6 +32,9 @@ final class Processes {
     private static final Duration BROKER_STOP_TIMEOUT = Duration.ofSeconds(35);
 
     private static final Duration DEMO_STOP_TIMEOUT = Duration.ofSeconds(10);
+    /** Only the C1 compiler. Its default code cache would be too small for a broker. */
+    private static final String QUICK_COMPILER_OPTIONS = "-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m";
+
     private static final long POLL_MILLIS = 100;
     private static final int TAIL_LINES = 15;
 
@@ -49,7 +52,10 @@ final class Processes {
     Map<Integer, Long> startBrokers(ClusterPlan plan, boolean fixedHeap, Map<String, String> environment)
             throws IOException {
         Map<String, String> variables = new HashMap<>(environment);
-        variables.put("MILLRACE_QUICKSTART_HEAP", fixedHeap ? "fixed" : "elastic");
+        variables.put("MILLRACE_QUICKSTART_HEAP", fixedHeap ? "fixed" : "shared");
+        if (!fixedHeap && plan.prefersQuickCompiler(Runtime.getRuntime().availableProcessors())) {
+            variables.merge("MILLRACE_JAVA_OPTS", QUICK_COMPILER_OPTIONS, (user, ours) -> ours + " " + user);
+        }
         Map<Integer, Long> pids = new HashMap<>();
         for (int id : plan.ids()) {
             Optional<ProcessHandle> running = directory.pidFile(id).process();

@@ -73,8 +73,8 @@ public final class QuickstartCommand implements Callable<Integer> {
 
     @Option(
             names = "--fixed-heap",
-            description = "Give each broker a fixed heap of 1 GiB, for benchmarks. By default, the heaps grow with the"
-                    + " load.")
+            description = "For benchmarks: give each broker a fixed heap of 1 GiB and the optimizing compiler. By"
+                    + " default, the heaps grow with the load, and a small machine uses only the quick compiler.")
     private boolean fixedHeap;
 
     @Option(names = "--file", paramLabel = "FILE", description = "The file to produce. Default: Millrace's README.md.")

@@ -95,6 +95,15 @@ class ProcessesTest {
                 .hasMessageEndingWith("the demo failed: no brokers");
     }
 
+    @Test
+    void optimizingCompilerIsOffOnlyWithoutSpareCoresAndWithoutTls() {
+        assertThat(plan(3).prefersQuickCompiler(4)).isTrue();
+        assertThat(plan(3).prefersQuickCompiler(8)).isFalse();
+        assertThat(plan(1).prefersQuickCompiler(2)).isFalse();
+        assertThat(ClusterPlan.of(directory, 3, BasePorts.DEFAULT, true, false).prefersQuickCompiler(4))
+                .isFalse();
+    }
+
     private ClusterPlan plan(int brokers) {
         return ClusterPlan.of(directory, brokers, BasePorts.DEFAULT, false, false);
     }

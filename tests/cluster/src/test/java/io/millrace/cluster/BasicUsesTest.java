@@ -46,10 +46,7 @@ class BasicUsesTest {
         List<String> lines = Files.readAllLines(Checkout.ROOT.resolve("LICENSE"));
         try (ProcessCluster cluster = new ProcessCluster(directory, BROKERS.size())) {
             cluster.useSmallProcesses();
-            for (int id : BROKERS) {
-                cluster.start(id); // startAll would first create a class archive, which one test does not repay
-            }
-            BROKERS.forEach(cluster::awaitReady);
+            cluster.startAll(BROKERS);
 
             createTopicAndProduce(settings(cluster, 1), lines);
             Await.untilAsserted(() -> assertMembersAndShards(cluster));

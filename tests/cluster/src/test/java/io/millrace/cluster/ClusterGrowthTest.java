@@ -27,7 +27,6 @@ class ClusterGrowthTest {
             cluster = processes;
             String seed = "-Dmillrace.cluster.seeds=" + cluster.seeds().split(",", 2)[0];
             String noSeeds = "-Dmillrace.cluster.seeds=";
-            ClassArchive.makeIfMissing(ProcessCluster.HOME);
             cluster.start(1, noSeeds);
             cluster.awaitReady(1);
             String clusterId = clusterId(1);

@@ -25,7 +25,8 @@ class DefaultHeapTest {
         "scaled, 16, 1g, 512",
         "scaled, 16, 64g -Xmx3g, 3072",
         "scaled, 2, 8g -XX:MinHeapSize=2g, 2048",
-        "elastic, 16, 64g, 1024"
+        "scaled, 2, 8g -XX:InitialHeapSize=2g, 2048",
+        "shared, 16, 64g, 1024"
     })
     void heapGrowsWithTheCoresUpToAQuarterOfTheMemory(String kind, int cores, String memory, long heapMib)
             throws Exception {
@@ -34,6 +35,13 @@ class DefaultHeapTest {
                 .singleElement()
                 .asString()
                 .contains("= " + (heapMib << 20) + " ");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"scaled, -Xmx4g, 128", "scaled, -XX:InitialHeapSize=64m, 64", "fixed, -Xmx256m, 256"})
+    void heapStartsSmallUnlessItIsFixed(String kind, String options, long initialMib) throws Exception {
+        assertThat(flagsOf(kind, options))
+                .anyMatch(line -> line.matches(".* InitialHeapSize += " + (initialMib << 20) + " .*"));
     }
 
     @ParameterizedTest
@@ -52,8 +60,7 @@ class DefaultHeapTest {
         String script = """
                 . bin/lib/jvm.sh
                 server_flags "$0"
-                "$JAVA" "${SERVER_FLAGS[@]}" $(broker_java_options) -XX:InitialRAMPercentage=0 \
-                  -XX:+PrintFlagsFinal -version
+                "$JAVA" "${SERVER_FLAGS[@]}" $(broker_java_options) -XX:+PrintFlagsFinal -version
                 """;
         ProcessBuilder builder = new ProcessBuilder("bash", "-euc", script, kind)
                 .directory(Checkout.ROOT.toFile())

@@ -300,7 +300,6 @@ public final class ProcessCluster implements AutoCloseable {
 
     /** Starts these brokers together and waits until they are ready. */
     public void startAll(List<Integer> ids) throws IOException, InterruptedException {
-        ClassArchive.makeIfMissing(HOME);
         for (int id : ids) {
             start(id);
         }
@@ -309,7 +308,6 @@ public final class ProcessCluster implements AutoCloseable {
 
     /** Starts all brokers and waits until they are ready. The given ones are processes, the others embedded. */
     public void startAllWithProcesses(List<Integer> processIds) throws IOException, InterruptedException {
-        ClassArchive.makeIfMissing(HOME);
         for (int id : processIds) {
             start(id);
         }

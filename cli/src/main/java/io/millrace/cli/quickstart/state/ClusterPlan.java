@@ -45,6 +45,14 @@ public record ClusterPlan(
         return brokers >= FAULT_TOLERANT_BROKERS;
     }
 
+    /**
+     * Returns whether the brokers should run without the optimizing compiler. Without a spare core, it delays the start
+     * and the first requests. TLS needs it, because only optimized code uses the CPU's AES instructions.
+     */
+    public boolean prefersQuickCompiler(int cores) {
+        return !secure && cores < 2 * brokers;
+    }
+
     public int replicationFactor() {
         return isFaultTolerant() ? FAULT_TOLERANT_BROKERS : 1;
     }

@@ -182,7 +182,7 @@ public final class StartupMain implements Callable<Integer> {
             if (run == 0) {
                 new SampleLog(out)
                         .note(system + (usesClassArchive(pid) ? " starts with" : " starts without")
-                                + " a class archive");
+                                + " a class archive or an AOT cache");
             } else if (mode == Mode.RESTART && run == runs) { // An earlier crash would change the next restart.
                 record.accept("idle CPU, % of one core", idleCpuPercent(cluster));
                 long crashNanos = System.nanoTime();
@@ -333,6 +333,6 @@ public final class StartupMain implements Callable<Integer> {
     /** Looks for a mapped archive other than the JDK's own. The JVM silently ignores one that is out of date. */
     private static boolean usesClassArchive(long pid) throws IOException {
         return Files.readAllLines(Path.of("/proc/" + pid + "/maps")).stream()
-                .anyMatch(line -> line.contains(".jsa") && !line.contains("/lib/server/"));
+                .anyMatch(line -> (line.contains(".jsa") || line.contains(".aot")) && !line.contains("/lib/server/"));
     }
 }

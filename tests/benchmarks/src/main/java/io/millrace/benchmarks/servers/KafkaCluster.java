@@ -98,7 +98,7 @@ public final class KafkaCluster implements ServerCluster {
         }
     }
 
-    /** Lists the classes that a server loads until it accepts a record, and archives them as Millrace does its own. */
+    /** Lists the classes that a server loads until it accepts a record, and archives them. */
     private void recordClassArchive() throws Exception {
         KafkaCluster single =
                 new KafkaCluster(version, home, Files.createDirectories(directory.resolve("archive")), basePort);
