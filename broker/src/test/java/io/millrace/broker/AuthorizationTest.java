@@ -98,6 +98,8 @@ class AuthorizationTest {
             entry("ResetShareGroup", "{'group':'$G','partitions':[{'topic':'$T'}],'earliest':true}"),
             entry("PurgeShareGroup", "{'group':'$G','topic':'$T'}"),
             entry("PurgeDeadLetters", "{'group':'$G','topic':'$T'}"),
+            entry("ListDeadLetterTasks", "{'deadLetterTopic':'$T'}"),
+            entry("CancelDeadLetterTask", "{'deadLetterTopic':'$T'}"),
             entry("LeaveGroup", "{'group':'$G','memberId':'m'}"),
             entry("FetchOffsets", "{'group':'$G','partitions':[{'topic':'$T'}]}"),
             entry("DescribeGroup", "{'group':'$G'}"),
@@ -185,6 +187,7 @@ class AuthorizationTest {
             entry("DeleteAccessKey", "INVALID_REQUEST"),
             entry("ImportOffsetGaps", "UNKNOWN_TOPIC"),
             entry("RedriveDeadLetter", "INVALID_REQUEST"),
+            entry("CancelDeadLetterTask", "INVALID_REQUEST"),
             entry("RemoveVoter", "UNKNOWN_BROKER"),
             entry("ChangeRole", "ROLE_CHANGED"),
             entry("SealPartitions", "INVALID_REQUEST"));

@@ -8,13 +8,20 @@ import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.DeadLetter;
 import io.millrace.protocol.v1.ListDeadLettersRequest;
+import io.millrace.protocol.v1.PurgeDeadLettersRequest;
 import io.millrace.protocol.v1.QueueServiceGrpc;
+import io.millrace.protocol.v1.RedriveDeadLetterRequest;
+import io.millrace.protocol.v1.RedriveDeadLettersRequest;
 import io.millrace.schema.WireFormat.Part;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -34,7 +41,52 @@ public final class DeadLetterCommands extends CommandGroup {
                 .addSubcommand(new ListAll(console))
                 .addSubcommand(new Show(console))
                 .addSubcommand(new Redrive(console))
-                .addSubcommand(new Purge(console));
+                .addSubcommand(new Purge(console))
+                .addSubcommand(new DeadLetterTaskCommands.ListTasks(console))
+                .addSubcommand(new DeadLetterTaskCommands.Cancel(console));
+    }
+
+    /**
+     * The position of a dead letter, as {@code dlq list} prints it.
+     *
+     * @param topic the dead-letter queue, or empty for {@code TOPIC.dlq}
+     */
+    private record LetterId(String topic, int partition, long offset) {
+        private static final Pattern FORMAT = Pattern.compile("(?:([^:]+):)?([0-9]{1,9}):([0-9]{1,18})");
+
+        static LetterId of(DeadLetter letter) {
+            boolean isOwn =
+                    letter.getDeadLetterTopic().equals(letter.getOriginalTopic() + TopicName.DEAD_LETTER_SUFFIX);
+            return new LetterId(
+                    isOwn ? "" : letter.getDeadLetterTopic(),
+                    letter.getPartition(),
+                    letter.getRecord().getOffset());
+        }
+
+        static LetterId parse(String id, Function<String, RuntimeException> usageError) {
+            Matcher parts = FORMAT.matcher(id);
+            if (!parts.matches()) {
+                throw usageError.apply("invalid id '" + id + "': expected [QUEUE:]PARTITION:OFFSET, for example 0:17");
+            }
+            return new LetterId(
+                    Objects.requireNonNullElse(parts.group(1), ""),
+                    Integer.parseInt(parts.group(2)),
+                    Long.parseLong(parts.group(3)));
+        }
+
+        @Override
+        public String toString() {
+            return (topic.isEmpty() ? "" : topic + ":") + partition + ":" + offset;
+        }
+    }
+
+    /** The choice of a dead-letter queue that a group no longer names. */
+    static final class QueueOption {
+        @Option(
+                names = "--from",
+                paramLabel = "QUEUE",
+                description = "Dead-letter queue, such as a former one. Default: the group's dead.letter.topic.")
+        String name = "";
     }
 
     /** A command on the dead letters of one group and topic. */
@@ -44,13 +96,19 @@ public final class DeadLetterCommands extends CommandGroup {
 
         @Option(
                 names = {"-g", "--group"},
-                required = true,
                 paramLabel = "GROUP",
-                description = "Share group that failed to process the messages.")
-        String group = "";
+                description = "Share group that failed to process the messages. Default: the one named TOPIC.")
+        private @Nullable String group;
+
+        @Mixin
+        final QueueOption queue = new QueueOption();
 
         GroupScoped(Console console) {
             super(console);
+        }
+
+        String group() {
+            return Objects.requireNonNullElse(group, topic);
         }
     }
 
@@ -80,6 +138,9 @@ public final class DeadLetterCommands extends CommandGroup {
         @Mixin
         private final RawOption raw = new RawOption();
 
+        @Mixin
+        private final QueueOption queue = new QueueOption();
+
         ListAll(Console console) {
             super(console);
         }
@@ -102,31 +163,33 @@ public final class DeadLetterCommands extends CommandGroup {
             }
             if (found.isEmpty() && topic.endsWith(TopicName.DEAD_LETTER_SUFFIX)) {
                 console.warn(List.of("to list the records in " + topic + ", name the original topic, without .dlq"));
-            } else if (!group.isEmpty()) {
-                warnOfNamedTopic(client, console, group);
-            } else if (found.isEmpty()) {
-                console.warn(List.of(topic + " has no open dead letters. A share group with the setting"
-                        + " dead.letter.topic writes them to that topic instead."));
+            } else if (found.isEmpty() && group.isEmpty()) {
+                console.warn(List.of(topic + " has no open dead letters. If a share group of another name has the"
+                        + " setting dead.letter.topic, add --group."));
             }
         }
 
         private static String table(List<DeadLetter> letters, RecordDecoder decoder) {
-            Table table = new Table("ID", "GROUP", "ORIGINAL", "KEY", "RETRIES", "REASON");
+            Table table = new Table("ID", "GROUP", "ORIGINAL", "KEY", "RECEIVED", "LAST BY", "REASON");
             for (DeadLetter letter : letters) {
                 Bytes key = decoder.display(Part.KEY, letter.getRecord());
                 table.row(
-                        letter.getPartition() + ":" + letter.getRecord().getOffset(),
+                        LetterId.of(letter),
                         letter.getGroup().isEmpty() ? "-" : letter.getGroup(),
                         letter.getOriginalPartition() + ":" + letter.getOriginalOffset(),
                         key == null ? "-" : key.toUtf8(),
-                        letter.getRetryCount(),
+                        letter.getDeliveryCount(),
+                        letter.getLastConsumer().isEmpty() ? "-" : letter.getLastConsumer(),
                         letter.getFailureReason());
             }
             return table.toString();
         }
 
         private List<DeadLetter> list(MillraceClient client, int count) {
-            var request = ListDeadLettersRequest.newBuilder().setGroup(group).setTopic(topic);
+            var request = ListDeadLettersRequest.newBuilder()
+                    .setGroup(group)
+                    .setTopic(topic)
+                    .setDeadLetterTopic(queue.name);
             List<DeadLetter> found = new ArrayList<>();
             do {
                 request.setLimit(Math.min(count - found.size(), PAGE_SIZE_MAX));
@@ -146,7 +209,7 @@ public final class DeadLetterCommands extends CommandGroup {
         @Parameters(index = "0", paramLabel = "TOPIC", description = "Original topic, without .dlq.")
         private String topic = "";
 
-        @Parameters(index = "1", paramLabel = "ID", description = "PARTITION:OFFSET, as printed by 'dlq list'.")
+        @Parameters(index = "1", paramLabel = "ID", description = "ID of the dead letter, as printed by 'dlq list'.")
         private String id = "";
 
         @Option(
@@ -164,15 +227,17 @@ public final class DeadLetterCommands extends CommandGroup {
 
         @Override
         protected void validate() {
-            checkId(id, this::usageError);
+            var _ = LetterId.parse(id, this::usageError);
         }
 
         @Override
         protected void run(MillraceClient client) {
             RecordFormat output = RecordFormat.parse(format, raw.decoder(client, console), console.outIsTerminal());
-            String[] position = id.split(":", 2);
-            var letter =
-                    client.queueAdmin().deadLetter(topic, Integer.parseInt(position[0]), Long.parseLong(position[1]));
+            LetterId at = LetterId.parse(id, this::usageError);
+            var letter = at.topic().isEmpty()
+                    ? client.queueAdmin().deadLetter(topic, at.partition(), at.offset())
+                    : client.queueAdmin()
+                            .deadLetter(topic, new TopicPartition(at.topic(), at.partition()), at.offset());
             output.print(console, List.of(letter.record()));
         }
     }
@@ -180,13 +245,30 @@ public final class DeadLetterCommands extends CommandGroup {
     @Command(
             name = "redrive",
             mixinStandardHelpOptions = true,
-            description = "Deliver the dead letters of a group again, to that group only.")
+            description = {
+                "Deliver the dead letters of a group again.",
+                "",
+                "Those in TOPIC.dlq go to that group only. Those in a dead-letter queue are moved to TOPIC as new"
+                        + " messages, and the command waits for that. The move continues if you interrupt it."
+            })
     static final class Redrive extends GroupScoped {
         @Option(
                 names = "--id",
                 paramLabel = "ID",
-                description = "Redrive only this dead letter: PARTITION:OFFSET, as printed by 'dlq list'.")
+                description = "Redrive only this dead letter, as printed by 'dlq list'.")
         private @Nullable String id;
+
+        @Option(
+                names = "--to",
+                paramLabel = "TOPIC",
+                description = "Move the letters of a dead-letter queue to this topic. Default: the original queue.")
+        private String destination = "";
+
+        @Option(
+                names = "--rate",
+                paramLabel = "N",
+                description = "Move at most N letters of a dead-letter queue per second. Default: no limit.")
+        private @Nullable Integer rate;
 
         Redrive(Console console) {
             super(console);
@@ -195,27 +277,49 @@ public final class DeadLetterCommands extends CommandGroup {
         @Override
         protected void validate() {
             if (id != null) {
-                checkId(id, this::usageError);
+                var _ = LetterId.parse(id, this::usageError);
+            }
+            if (rate != null && (rate < 1 || id != null)) {
+                throw usageError("--rate must be at least 1, and cannot be combined with --id");
             }
         }
 
         @Override
         protected void run(MillraceClient client) {
             if (id == null) {
-                boolean hasNone =
-                        client.queueAdmin().listDeadLetters(group, topic, 1).isEmpty();
-                client.queueAdmin().redriveDeadLetters(group, topic);
-                warnOfNamedTopic(client, console, group);
-                if (hasNone) {
-                    console.print(group + " has no open dead letters of " + topic + "\n");
-                    return;
-                }
-            } else {
-                String[] at = id.split(":", 2);
-                client.queueAdmin().redriveDeadLetter(group, topic, Integer.parseInt(at[0]), Long.parseLong(at[1]));
+                redriveAll(client);
+                return;
             }
-            String letters = id == null ? "the dead letters" : "dead letter " + id;
-            console.print("redriving " + letters + " of " + topic + " to " + group + "\n");
+            LetterId at = LetterId.parse(id, this::usageError);
+            var request = RedriveDeadLetterRequest.newBuilder()
+                    .setGroup(group())
+                    .setTopic(topic)
+                    .setDeadLetterTopic(at.topic().isEmpty() ? queue.name : at.topic())
+                    .setPartition(at.partition())
+                    .setOffset(at.offset())
+                    .setDestination(destination);
+            client.call(QueueServiceGrpc.getRedriveDeadLetterMethod(), request.build());
+            String receiver = destination.isEmpty() ? group() : destination;
+            console.print("redriving dead letter " + id + " of " + topic + " to " + receiver + "\n");
+        }
+
+        private void redriveAll(MillraceClient client) {
+            boolean hasNone = queue.name.isEmpty()
+                    && client.queueAdmin().listDeadLetters(group(), topic, 1).isEmpty();
+            var request = RedriveDeadLettersRequest.newBuilder()
+                    .setGroup(group())
+                    .setTopic(topic)
+                    .setDeadLetterTopic(queue.name)
+                    .setDestination(destination)
+                    .setMessagesPerSecond(Objects.requireNonNullElse(rate, 0));
+            var response = client.call(QueueServiceGrpc.getRedriveDeadLettersMethod(), request.build());
+            if (response.hasTask()) {
+                DeadLetterTaskCommands.await(client, console, response.getTask());
+            } else if (hasNone) {
+                console.print(group() + " has no open dead letters of " + topic + "\n");
+            } else {
+                console.print("redriving the dead letters of " + topic + " to " + group() + "\n");
+            }
         }
     }
 
@@ -226,6 +330,7 @@ public final class DeadLetterCommands extends CommandGroup {
                 "Discard the dead letters of a group.",
                 "",
                 "They can no longer be listed or redriven. The records stay in TOPIC.dlq until retention removes them."
+                        + " In a dead-letter queue, the letters of other queues stay."
             })
     static final class Purge extends GroupScoped {
         Purge(Console console) {
@@ -234,24 +339,16 @@ public final class DeadLetterCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            client.queueAdmin().purgeDeadLetters(group, topic);
-            warnOfNamedTopic(client, console, group);
-            console.print("purged the dead letters of " + topic + " for " + group + "\n");
-        }
-    }
-
-    /** Points to a group's dead letters in Kafka's format, which these commands cannot handle. */
-    private static void warnOfNamedTopic(MillraceClient client, Console console, String group) {
-        String named = client.queueAdmin().describeGroup(group).settings().getOrDefault("dead.letter.topic", "");
-        if (!named.isEmpty()) {
-            console.warn(List.of("the group has a dead.letter.topic, which this command does not cover; read it with"
-                    + " 'millrace consume " + named + " --until-end --format json'"));
-        }
-    }
-
-    private static void checkId(String id, Function<String, RuntimeException> usageError) {
-        if (!id.matches("[0-9]{1,9}:[0-9]{1,18}")) {
-            throw usageError.apply("invalid id '" + id + "': expected PARTITION:OFFSET, for example 0:17");
+            var request = PurgeDeadLettersRequest.newBuilder()
+                    .setGroup(group())
+                    .setTopic(topic)
+                    .setDeadLetterTopic(queue.name);
+            var response = client.call(QueueServiceGrpc.getPurgeDeadLettersMethod(), request.build());
+            if (response.hasTask()) {
+                DeadLetterTaskCommands.await(client, console, response.getTask());
+            } else {
+                console.print("purged the dead letters of " + topic + " for " + group() + "\n");
+            }
         }
     }
 }

@@ -20,6 +20,7 @@ import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -48,7 +49,8 @@ public final class MessageCommands extends CommandGroup {
                 "Show which replicas store a message, the state of its transaction, and which groups"
                         + " have consumed it.",
                 "",
-                "Select it with --partition and --offset, or with --key. The exit status is 1 if it is not found."
+                "Select it with --partition and --offset, with --key or with --message-id. The exit status is 1 if it"
+                        + " is not found."
             })
     static final class Trace extends ClientCommand {
         @Parameters(paramLabel = "TOPIC", description = "Topic name.")
@@ -66,6 +68,12 @@ public final class MessageCommands extends CommandGroup {
         @Option(names = "--key", paramLabel = "K", description = "Trace the latest message with this key.")
         private @Nullable String key;
 
+        @Option(
+                names = "--message-id",
+                paramLabel = "ID",
+                description = "Trace the message with this MessageId of SQS.")
+        private @Nullable String messageId;
+
         @Option(names = "--json", description = "Print JSON instead of text.")
         private boolean json;
 
@@ -78,8 +86,10 @@ public final class MessageCommands extends CommandGroup {
 
         @Override
         protected void validate() {
-            if ((key == null) == (offset == null) || (offset != null && partition == null)) {
-                throw usageError("select the message either with --partition and --offset, or with --key");
+            if (Stream.of(key, offset, messageId).filter(Objects::nonNull).count() != 1
+                    || (offset != null && partition == null)) {
+                throw usageError(
+                        "select the message either with --partition and --offset, or with --key or --message-id");
             } else if ((partition != null && partition < 0) || (offset != null && offset < 0)) {
                 throw usageError("--partition and --offset must not be negative");
             }
@@ -93,6 +103,8 @@ public final class MessageCommands extends CommandGroup {
             }
             if (key != null) {
                 request.setKey(ByteString.copyFromUtf8(key));
+            } else if (messageId != null) {
+                request.setMessageId(messageId);
             } else {
                 request.setOffset(Objects.requireNonNull(offset));
             }

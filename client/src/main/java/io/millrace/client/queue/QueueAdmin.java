@@ -148,7 +148,8 @@ public interface QueueAdmin {
             String group, Collection<TopicPartition> partitions, OffsetReset.Target target, boolean dryRun);
 
     /**
-     * Lists the dead letters that were neither redriven nor purged.
+     * Lists the dead letters that were neither redriven nor purged, in {@code TOPIC.dlq} and in the group's dead-letter
+     * queue.
      *
      * @param group the group that failed to process them, or empty for all groups and routes
      * @param topic the original topic
@@ -159,7 +160,7 @@ public interface QueueAdmin {
     List<DeadLetter> listDeadLetters(String group, String topic, int limit);
 
     /**
-     * Reads one dead letter.
+     * Reads one dead letter from {@code TOPIC.dlq}, or from the queue's dead-letter queue if there is no such topic.
      *
      * @param topic the original topic
      * @param partition the partition of the dead-letter topic
@@ -170,7 +171,19 @@ public interface QueueAdmin {
     DeadLetter deadLetter(String topic, int partition, long offset);
 
     /**
+     * Reads one dead letter from any dead-letter topic.
+     *
+     * @param topic the original topic
+     * @param partition the partition that holds it, as in {@link DeadLetter#record}
+     * @param offset the offset in that partition
+     * @return the dead letter with its value and headers
+     * @throws MillraceException if there is no dead letter at this position
+     */
+    DeadLetter deadLetter(String topic, TopicPartition partition, long offset);
+
+    /**
      * Delivers the current dead letters of a group again, to that group only. Returns once the request is durable.
+     * The letters in a dead-letter queue are instead moved to their topic as new records, in the background.
      *
      * @param group the group that failed to process them
      * @param topic the original topic
@@ -179,7 +192,8 @@ public interface QueueAdmin {
     void redriveDeadLetters(String group, String topic);
 
     /**
-     * Delivers one dead letter again. It is then no longer listed, and {@link #redriveDeadLetters} skips it.
+     * Delivers one dead letter again. It is then no longer listed, and {@link #redriveDeadLetters} skips it. The
+     * position refers to {@code TOPIC.dlq}, or to the group's dead-letter queue if there is no such topic.
      *
      * @param group the group that failed to process it
      * @param topic the original topic
@@ -188,6 +202,17 @@ public interface QueueAdmin {
      * @throws MillraceException INVALID_REQUEST if it belongs to another group, or was already redriven or purged
      */
     void redriveDeadLetter(String group, String topic, int partition, long offset);
+
+    /**
+     * Like {@link #redriveDeadLetter(String, String, int, long)}, for a letter in any dead-letter topic.
+     *
+     * @param group the group that failed to process it
+     * @param topic the original topic
+     * @param partition the partition that holds it, as in {@link DeadLetter#record}
+     * @param offset the offset in that partition
+     * @throws MillraceException INVALID_REQUEST if it belongs to another group, or was already redriven or purged
+     */
+    void redriveDeadLetter(String group, String topic, TopicPartition partition, long offset);
 
     /**
      * Discards the current dead letters of a group. The records stay in their topic until retention removes them.

@@ -387,7 +387,7 @@ class CliWithBrokersTest {
                 "bench json --rate 10 --warm-up 1ms --duration 100ms");
         assertThat(commandsWithJsonOption(MillraceCli.commandLine(Console.ofProcess())))
                 // WorkQueueTest checks these.
-                .filteredOn(name -> !name.matches("millrace (queue (list|describe)|message trace|dlq list)"))
+                .filteredOn(name -> !name.matches("millrace (queue (list|describe)|message trace|dlq (list|tasks))"))
                 // SchedulingAndRoutingTest checks these.
                 .filteredOn(name -> !name.matches("millrace (scheduled (list|show)|route (list|describe))"))
                 // CliWithSecurityTest checks these, because they require security.

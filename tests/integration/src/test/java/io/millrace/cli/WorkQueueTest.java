@@ -314,7 +314,7 @@ class WorkQueueTest {
         assertThat(cli("dlq redrive mail -g b")).isEqualTo("b has no open dead letters of mail\n");
         assertThat(cli("dlq list mail -g b")).hasLineCount(1);
         assertThat(cli("dlq list mail -g a"))
-                .containsPattern("0:0 +a +0:1 +k +0 +bounced")
+                .containsPattern("0:0 +a +0:1 +k +1 +.*127.0.0.1 +bounced")
                 .hasLineCount(2);
         cli("dlq redrive mail -g a");
         assertThat(cli("queue consume mail -n 1 -g a --format %t/%o/%v/%h")).isEqualTo("mail/1/bob/");
@@ -417,8 +417,8 @@ class WorkQueueTest {
                         .extracting(it -> it.key() + "="
                                 + Objects.requireNonNull(it.value()).toUtf8())
                         .startsWith("__dlq.original.id=7", "colour=red")
-                        .contains("__dlq.errors.group=jobs.fifo")
-                        .hasSize(8);
+                        .contains("__dlq.errors.group=jobs.fifo", "__dlq.delivery.count=1")
+                        .hasSize(10);
             }
         }
     }
@@ -435,8 +435,37 @@ class WorkQueueTest {
                 .hasMessageContaining("never been consumed");
         cli("dlq list unread.dlq");
         assertThat(err.toString(UTF_8)).contains("without .dlq");
-        cli("dlq list unread -g unread");
-        assertThat(err.toString(UTF_8)).contains("millrace consume dlq.unread");
+        assertThat(cli("dlq list unread -g unread")).hasLineCount(1);
+    }
+
+    @Test
+    void deadLetterCommandsCoverADeadLetterQueue() throws Exception {
+        cli("topic create returns --config errors.deadletterqueue.group.enable=true --partitions 1");
+        Map<String, String> settings = Map.of("dead.letter.topic", "returns", "dead.letter.headers", "true");
+        create("parcels", settings);
+        admin.alterGroup("customs", settings);
+        send("parcels", "k", "a", "b");
+        for (String group : List.of("parcels", "customs")) {
+            cli("queue consume parcels -n 2 --reject torn -g " + group);
+            Await.until(
+                    "there are dead letters",
+                    () -> admin.listDeadLetters(group, "parcels", 10).size() == 2);
+        }
+
+        assertThat(cli("dlq list parcels")).containsPattern("returns:0:1 +parcels +0:1 +k +1 +.*127.0.0.1 +torn");
+        assertThat(cli("dlq show parcels returns:0:1 --format %v")).isEqualTo("b");
+        cli("dlq redrive parcels --id returns:0:1");
+        assertThat(cli("dlq redrive parcels")).isEqualTo("moved 1 dead letter from returns to parcels\n");
+        assertThat(cli("queue consume parcels -n 2 -g parcels --format %o%v%h")).isEqualTo("2b3a");
+
+        assertThatThrownBy(() -> admin.redriveDeadLetters("customs", "parcels"))
+                .hasMessageContaining("every group of the destination");
+        assertThat(cli("dlq purge parcels -g customs")).isEqualTo("purged 2 dead letters from returns\n");
+        assertThat(cli("dlq list parcels")).hasLineCount(1);
+        assertThat(cli("dlq tasks returns")).containsPattern("parcels +\\(purge\\) +COMPLETED +2");
+        JsonConvention convention = new JsonConvention();
+        convention.check("dlq tasks", new ObjectMapper().readTree(cli("dlq tasks returns --json")));
+        assertThat(convention.violations()).isEmpty();
     }
 
     @Test

@@ -102,17 +102,22 @@ public final class DeadLetterTopics {
         return Optional.ofNullable(topic.effectiveSettings().get(TopicSetting.DEDUPLICATION_HEADER.name()));
     }
 
-    /** @param renamesHeader whether the writer renames the topic's {@link #deduplicationHeader} in each dead letter */
     private static PartitionKey partitionOf(TopicMetadata topic, int partition, boolean renamesHeader) {
+        whyLettersAreDropped(topic, renamesHeader).ifPresent(problem -> {
+            throw new RequestError.PolicyViolation(problem).asException();
+        });
+        return new PartitionKey(topic.id(), partition);
+    }
+
+    /** @param renamesHeader whether the writer renames the topic's {@link #deduplicationHeader} in each dead letter */
+    static Optional<String> whyLettersAreDropped(TopicMetadata topic, boolean renamesHeader) {
         TopicSettings settings = TopicSettings.of(topic.effectiveSettings());
         boolean avoidsDeduplication =
                 renamesHeader && deduplicationHeader(topic).isPresent();
-        if (settings.isCompacted() || (settings.deduplication().isPresent() && !avoidsDeduplication)) {
-            throw new RequestError.PolicyViolation("topic " + topic.name()
-                            + " would drop dead letters; set cleanup.policy=delete and deduplication.window.ms=off")
-                    .asException();
-        }
-        return new PartitionKey(topic.id(), partition);
+        return settings.isCompacted() || (settings.deduplication().isPresent() && !avoidsDeduplication)
+                ? Optional.of("topic " + topic.name()
+                        + " would drop dead letters; set cleanup.policy=delete and deduplication.window.ms=off")
+                : Optional.empty();
     }
 
     private CompletionStage<TopicMetadata> create(String name, TopicMetadata source) {

@@ -170,7 +170,8 @@ final class DeadLetterWriter {
                     at.partition().partition(),
                     at.offset(),
                     message.reason(),
-                    message.retryCount());
+                    message.retryCount(),
+                    message.deliveries());
             if (records.get(i) instanceof MessageReader.Found found) {
                 letters.add(
                         effect.namedTopic().isEmpty()

@@ -17,6 +17,7 @@ import io.millrace.coordinator.share.group.ShareStateMachine;
 import io.millrace.coordinator.share.protocol.ShareEffect;
 import io.millrace.coordinator.share.protocol.ShareLimits;
 import io.millrace.coordinator.share.protocol.ShareMessages;
+import io.millrace.coordinator.share.protocol.ShareResult;
 import io.millrace.coordinator.transfer.BackgroundAccess;
 import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.coordinator.transfer.PartitionReader;
@@ -52,6 +53,7 @@ public final class ShareCoordinator
     private final SubscriptionListener subscriptions;
     private final CompletableFuture<ShareScanner> scanner = new CompletableFuture<>();
     private final CompletableFuture<DeadLetterWriter> deadLetters = new CompletableFuture<>();
+    private final CompletableFuture<DeadLetterMover> mover = new CompletableFuture<>();
     private final Set<ShareStateMachine> loaded = ConcurrentHashMap.newKeySet();
 
     /** @param counter receives the number of messages with an outcome, once that is durable */
@@ -78,6 +80,7 @@ public final class ShareCoordinator
             BackgroundAccess access) {
         TopicResolver topics = new TopicResolver(metadata);
         scanner.complete(new ShareScanner(topics, reader, schemas, access, counter));
+        mover.complete(new DeadLetterMover(topics, reader, producer, access));
         deadLetters.complete(new DeadLetterWriter(
                 topics,
                 deadLetterTopics,
@@ -174,6 +177,10 @@ public final class ShareCoordinator
                 scanner.thenCompose(it -> it.scan(scan)).thenApply(Optional::of);
             case ShareEffect.WriteDeadLetters write ->
                 deadLetters.thenCompose(it -> it.write(write)).thenApply(Optional::of);
+            case ShareEffect.SelectLetters select ->
+                mover.thenCompose(it -> it.select(select)).thenApply(Optional::of);
+            case ShareEffect.MoveLetters move ->
+                mover.thenCompose(it -> it.move(move)).thenApply(Optional::of);
             case ShareEffect.Count count -> {
                 counter.accept(count.outcome(), count.messages());
                 yield CompletableFuture.completedFuture(Optional.empty());
@@ -184,8 +191,10 @@ public final class ShareCoordinator
 
     @Override
     public Optional<Effect.Result> failureResult(Effect effect, Throwable cause) {
-        return effect instanceof ShareEffect.WriteDeadLetters write
-                ? Optional.of(DeadLetterWriter.failed(write, cause))
-                : Optional.empty();
+        return switch (effect) {
+            case ShareEffect.WriteDeadLetters write -> Optional.of(DeadLetterWriter.failed(write, cause));
+            case ShareEffect.MoveLetters move -> Optional.of(new ShareResult.MoveFailed(move.group(), move.id()));
+            default -> Optional.empty();
+        };
     }
 }

@@ -248,9 +248,10 @@ public final class ShareCoordinatorClient {
 
     /** Returns the state of a message in the groups of each coordinator, or empty for one that is unavailable. */
     public CompletionStage<List<Optional<List<ShareReply.GroupTrace>>>> trace(
-            PartitionKey partition, long offset, long deadlineMillis) {
+            String topic, PartitionKey partition, long offset, long deadlineMillis) {
         ShareCommand.Builder command = ShareCommand.newBuilder();
         command.getTraceMessageBuilder()
+                .setTopic(topic)
                 .setPartition(CommonMessages.encode(partition))
                 .setOffset(offset);
         return coordinators.queryAll(
@@ -324,10 +325,11 @@ public final class ShareCoordinatorClient {
                     READ_COPY -> CommandKind.READ;
             // A repeated poll gets the leases of the lost reply. Any other request would get further messages.
             case ACQUIRE -> command.getAcquire().hasPoll() ? CommandKind.IDEMPOTENT_WRITE : CommandKind.WRITE;
-            case HEARTBEAT, LEAVE, END_SESSION, ALTER, RESOLVE_DEAD_LETTERS, IMPORT_STATE ->
+            case HEARTBEAT, LEAVE, END_SESSION, ALTER, RESOLVE_DEAD_LETTERS, START_TASK, IMPORT_STATE ->
                 CommandKind.IDEMPOTENT_WRITE;
             // A repetition could settle a later delivery, undo the progress since a reset, or fail after a success.
-            case SETTLE, RESET, PURGE, DELETE, REDRIVE_ONE, WRITE_COPY, DELETE_COPY -> CommandKind.WRITE;
+            case SETTLE, RESET, PURGE, DELETE, REDRIVE_ONE, MOVE_ONE, CANCEL_TASK, WRITE_COPY, DELETE_COPY ->
+                CommandKind.WRITE;
             case TYPE_NOT_SET -> throw new IllegalArgumentException("the command has no type");
         };
     }

@@ -321,13 +321,18 @@ public final class ShareScanner {
 
     private static StoredShareMessage.Builder describe(
             MessageLocation location, TopicMetadata topic, StoredRecord record, RecordClassifier classifier) {
+        return describe(location, topic, record)
+                .setLevel(classifier.level.value())
+                .setFairnessKey(classifier.fairnessKey.value());
+    }
+
+    /** Returns what a group tracks about one record, without the results of expressions. */
+    static StoredShareMessage.Builder describe(MessageLocation location, TopicMetadata topic, StoredRecord record) {
         int size = InternalProducer.sizeOf(record) + headerOverheadBytes(record);
         return location.toStored()
                 .setKeyHash(hash(topic, record.key()))
                 .setTimestampMillis(record.timestampMillis())
-                .setSizeBytes(size)
-                .setLevel(classifier.level.value())
-                .setFairnessKey(classifier.fairnessKey.value());
+                .setSizeBytes(size);
     }
 
     private static int headerOverheadBytes(StoredRecord record) {

@@ -16,17 +16,21 @@ public record QueueApis(
         ShareAdminApi admin,
         ShareOffsetsApi offsets,
         DeadLetterApi deadLetters,
+        DeadLetterTaskApi deadLetterTasks,
         ShareBackupApi backups,
         Executor executor) {
     public static QueueApis create(
             ShareBackend backend, GroupApi groups, SchedulerApi scheduler, BacklogReader backlogs) {
         ShareApi shares = new ShareApi(backend, new LeaseDrain());
+        ShareAdminApi admin = new ShareAdminApi(backend, backlogs);
+        DeadLetterTaskApi tasks = new DeadLetterTaskApi(backend, admin);
         return new QueueApis(
                 shares,
                 new ReceiveApi(shares),
-                new ShareAdminApi(backend, backlogs),
+                admin,
                 new ShareOffsetsApi(backend, groups, scheduler),
-                new DeadLetterApi(backend),
+                new DeadLetterApi(backend, tasks),
+                tasks,
                 new ShareBackupApi(backend),
                 backend.executor());
     }

@@ -4,12 +4,15 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.coordinator.share.MessageReader;
+import io.millrace.coordinator.share.protocol.ShareEffect;
+import io.millrace.protocol.MessageIds;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.DeadLetter;
 import io.millrace.protocol.v1.Header;
 import io.millrace.protocol.v1.LeasedMessages;
 import io.millrace.protocol.v1.Record;
+import java.util.Optional;
 
 /** The conversion of topics, leased messages and dead letters to protobuf messages. It does not copy payloads. */
 final class ShareConversions {
@@ -36,16 +39,26 @@ final class ShareConversions {
     }
 
     /** A record without the headers of a dead letter has only its position and content. */
-    static DeadLetter.Builder toDeadLetter(int partition, StoredRecord record) {
-        DeadLetter.Builder letter =
-                DeadLetter.newBuilder().setPartition(partition).setRecord(toRecord(record));
-        DeadLetterHeaders.parse(record)
+    static DeadLetter.Builder toDeadLetter(TopicMetadata topic, int partition, StoredRecord record) {
+        DeadLetter.Builder letter = DeadLetter.newBuilder()
+                .setDeadLetterTopic(topic.name())
+                .setPartition(partition)
+                .setRecord(toRecord(record));
+        Optional<DeadLetterHeaders> own = DeadLetterHeaders.parse(record);
+        if (own.isEmpty()) {
+            letter.setMessageId(MessageIds.of(record, topic.id(), partition));
+        }
+        own.or(() -> DeadLetterHeaders.parseKafkaFormat(record))
                 .ifPresent(headers -> letter.setGroup(headers.group())
                         .setOriginalTopic(headers.topic())
                         .setOriginalPartition(headers.partition())
                         .setOriginalOffset(headers.offset())
                         .setFailureReason(headers.reason())
-                        .setRetryCount(headers.retryCount()));
+                        .setRetryCount(headers.retryCount())
+                        .setDeliveryCount(headers.deliveryCount())
+                        .setLastConsumer(headers.deliveries()
+                                .map(ShareEffect.Deliveries::lastConsumer)
+                                .orElse("")));
         return letter;
     }
 

@@ -35,8 +35,9 @@ final class LogSearch<T> {
      * @param matches the latest match for each name
      * @param searchedFrom the offset from which all records were examined
      * @param gaveUp whether a limit ended the search
+     * @param bytes how much was read
      */
-    record Result<T>(Map<String, T> matches, long searchedFrom, boolean gaveUp) {}
+    record Result<T>(Map<String, T> matches, long searchedFrom, boolean gaveUp, long bytes) {}
 
     private final TraceContext context;
     private final PartitionTarget target;
@@ -82,7 +83,7 @@ final class LogSearch<T> {
         }
         boolean complete = matches.size() >= namesWanted || windowEnd <= startOffset;
         if (complete || bytes >= BYTES_MAX || (bytes > 0 && context.nowMillis() >= giveUpAtMillis)) {
-            return CompletableFuture.completedFuture(new Result<>(matches, windowEnd, !complete));
+            return CompletableFuture.completedFuture(new Result<>(matches, windowEnd, !complete, bytes));
         }
         return context.backend()
                 .reader(context.caller())

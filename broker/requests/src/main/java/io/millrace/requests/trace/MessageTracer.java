@@ -2,12 +2,16 @@ package io.millrace.requests.trace;
 
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
+import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.errors.PartitionError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.MessageIds;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordCursor;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.ConsumerGroupTrace;
 import io.millrace.protocol.v1.DescribePartitionRequest;
 import io.millrace.protocol.v1.MessageTrace;
@@ -16,11 +20,15 @@ import io.millrace.protocol.v1.MessageTrace.TransactionOutcome;
 import io.millrace.protocol.v1.ReplicaStatus;
 import io.millrace.protocol.v1.ReplicaTrace;
 import io.millrace.requests.inspection.InspectionApi;
+import io.millrace.requests.share.ShareBackend;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiPredicate;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -43,10 +51,13 @@ final class MessageTracer {
 
     CompletionStage<MessageTrace> byOffset(long offset, PartitionReply.Offsets log) {
         if (offset < log.logStartOffset()) {
-            return missing(
-                    Status.DELETED,
-                    offset,
-                    "The message was deleted. The partition now starts at offset " + log.logStartOffset() + ".");
+            String deleted =
+                    "The message was deleted. The partition now starts at offset " + log.logStartOffset() + ".";
+            return findInDeadLetterQueue(letter -> letter.headers().partition() == target.partition()
+                            && letter.headers().offset() == offset)
+                    .thenApply(letter -> letter.map(it -> withLetter(deleted, it))
+                            .orElseGet(() ->
+                                    newTrace(Status.DELETED, offset, deleted).build()));
         } else if (offset >= log.highWatermark()) {
             return missing(
                     Status.NOT_WRITTEN,
@@ -81,6 +92,56 @@ final class MessageTracer {
                                     + " on. The search reached its limit there, so an older message may have it.")
                     : missing(Status.KEY_NOT_FOUND, -1, none + ". Other partitions were not searched.");
         });
+    }
+
+    /**
+     * Traces a message whose id is not in the topic. A queue deletes finished records, but its dead letter may exist.
+     */
+    CompletionStage<MessageTrace> withoutRecord(String id, boolean gaveUp) {
+        return findInDeadLetterQueue(letter -> id.equals(letter.messageId())
+                        || id.equals(MessageIds.at(
+                                target.key().topicId(),
+                                letter.headers().partition(),
+                                letter.headers().offset())))
+                .thenApply(letter -> {
+                    if (gaveUp) {
+                        String summary = "The search for this id reached its limit, so an older message may have it."
+                                + letter.map(it -> " " + it.summaryInQueue()).orElse("");
+                        return newTrace(Status.SEARCH_LIMIT_REACHED, -1, summary)
+                                .build();
+                    }
+                    String unknown = "No searched message has this id. It may still be delayed, or it was deleted after"
+                            + " it was acknowledged, purged, redriven or expired.";
+                    return letter.map(it -> withLetter("The message was deleted from this topic.", it))
+                            .orElseGet(() ->
+                                    newTrace(Status.ID_NOT_FOUND, -1, unknown).build());
+                });
+    }
+
+    private MessageTrace withLetter(String deleted, TracedLetter letter) {
+        return newTrace(Status.DELETED, letter.headers().offset(), deleted + " " + letter.summaryInQueue())
+                .setPartition(letter.headers().partition())
+                .setDeadLetter(letter.position())
+                .build();
+    }
+
+    /** Searches the dead-letter queue of the group with the topic's name, if the caller may know of it. */
+    private CompletionStage<Optional<TracedLetter>> findInDeadLetterQueue(
+            Predicate<DeadLetterSearch.FoundLetter> isCopy) {
+        ShareBackend backend = context.backend();
+        String name = target.topic();
+        if (!backend.access().allows(context.caller(), Operation.DESCRIBE, Resource.group(name))) {
+            return CompletableFuture.completedFuture(Optional.empty());
+        }
+        return backend.coordinators(context.caller())
+                .describe(name, context.stepDeadlineMillis())
+                .thenApply(group -> group.getSettingsOrDefault(ShareSettings.NAMED_TOPIC, ""))
+                .exceptionally(_ -> "")
+                .thenComposeAsync(
+                        queue -> new DeadLetterSearch(context)
+                                .inQueue(queue, name, queue.isEmpty() ? Set.of() : Set.of(name), isCopy),
+                        backend.executor())
+                .thenApply(result -> Optional.ofNullable(result.letters().get(name)));
     }
 
     private LogSearch<FoundRecord> search(BiPredicate<RecordBatch, RecordCursor> wanted) {

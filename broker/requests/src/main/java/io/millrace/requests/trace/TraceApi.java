@@ -11,19 +11,23 @@ import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.capacity.PerOwner;
 import io.millrace.node.routing.PartitionTarget;
+import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
+import io.millrace.protocol.MessageIds;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.ListShareMessagesRequest;
 import io.millrace.protocol.v1.ListShareMessagesResponse;
+import io.millrace.protocol.v1.MessagePosition;
 import io.millrace.protocol.v1.MessageTrace;
 import io.millrace.protocol.v1.TraceMessageRequest;
 import io.millrace.requests.inspection.InspectionApi;
 import io.millrace.requests.request.RequestContext;
 import io.millrace.requests.share.ShareBackend;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
 
 /**
  * The operations that show where a message is in its delivery ({@code trace.proto}). Thread-safe.
@@ -50,7 +54,7 @@ public final class TraceApi {
     }
 
     /**
-     * Finds a message by offset or key, and describes its replicas, its transaction and its state in each group.
+     * Finds a message by offset, key or id, and describes its replicas, its transaction and its state in each group.
      * Requires {@code READ} on the topic. A missing message is not an error, and an unavailable coordinator or replica
      * causes only a warning.
      *
@@ -59,23 +63,68 @@ public final class TraceApi {
      */
     public CompletionStage<MessageTrace> traceMessage(TraceMessageRequest request, RequestContext caller) {
         backend.access().require(caller, Operation.READ, Resource.topic(request.getTopic()));
-        check(request.hasOffset() || request.hasKey(), "selector", "must be an offset or a key");
-        check(request.hasKey() || request.hasPartition(), "partition", "is required with an offset");
+        check(
+                request.hasOffset()
+                        || request.hasKey()
+                        || !request.getMessageId().isEmpty(),
+                "selector",
+                "must be an offset, a key or a message id");
+        check(!request.hasOffset() || request.hasPartition(), "partition", "is required with an offset");
         check(request.getOffset() >= 0, "offset", "must not be negative");
         TopicMetadata topic = backend.topics().readableTopic(request.getTopic());
         Bytes key = ByteStrings.toBytes(request.getKey());
-        int partition =
-                request.hasPartition() ? request.getPartition() : KeyPartitioner.forKey(key, topic.partitionCount());
+        int partition = request.hasKey() && !request.hasPartition()
+                ? KeyPartitioner.forKey(key, topic.partitionCount())
+                : request.getPartition();
         PartitionTarget target = backend.topics().partition(topic, partition);
         Owner owner = backend.access().owner(caller);
-        var tracer = new MessageTracer(TraceContext.open(backend, caller), groups.as(owner), inspection, target);
+        TraceContext context = TraceContext.open(backend, caller);
         traces.acquire(owner, 1);
-        return backend.reader(caller)
-                .offsets(target.key())
-                .thenCompose(
-                        log -> request.hasKey() ? tracer.byKey(key, log) : tracer.byOffset(request.getOffset(), log))
-                .whenComplete((trace, thrown) -> traces.add(owner, -1))
+        CompletionStage<MessageTrace> started = request.hasMessageId()
+                ? byId(request, topic, context)
+                : trace(
+                        target,
+                        context,
+                        (tracer, log) ->
+                                request.hasKey() ? tracer.byKey(key, log) : tracer.byOffset(request.getOffset(), log));
+        return started.whenComplete((trace, thrown) -> traces.add(owner, -1))
                 .thenApply(trace -> trace); // a listener may cancel this stage, which must not skip the release
+    }
+
+    private CompletionStage<MessageTrace> trace(
+            PartitionTarget target,
+            TraceContext context,
+            BiFunction<MessageTracer, PartitionReply.Offsets, CompletionStage<MessageTrace>> find) {
+        var tracer =
+                new MessageTracer(context, groups.as(backend.access().owner(context.caller())), inspection, target);
+        return backend.reader(context.caller()).offsets(target.key()).thenCompose(log -> find.apply(tracer, log));
+    }
+
+    private CompletionStage<MessageTrace> byId(TraceMessageRequest request, TopicMetadata topic, TraceContext context) {
+        String id = request.getMessageId();
+        int first = request.getPartition();
+        var search = new TopicSearch<MessagePosition>(context, topic, 1, partition -> (batch, record, matches) -> {
+            if (!batch.isControl() && id.equals(MessageIds.of(record.toRecord(), topic.id(), partition))) {
+                matches.put(
+                        id,
+                        MessagePosition.newBuilder()
+                                .setPartition(partition)
+                                .setOffset(record.offset())
+                                .build());
+            }
+        });
+        return search.run(first, request.hasPartition() ? first + 1 : topic.partitionCount())
+                .thenCompose(result -> {
+                    MessagePosition found = result.matches().get(id);
+                    PartitionTarget target =
+                            backend.topics().partition(topic, found == null ? first : found.getPartition());
+                    return trace(
+                            target,
+                            context,
+                            (tracer, log) -> found == null
+                                    ? tracer.withoutRecord(id, result.gaveUp())
+                                    : tracer.byOffset(found.getOffset(), log));
+                });
     }
 
     /**

@@ -179,6 +179,12 @@ public final class RpcTable {
                 bind(
                         QueueServiceGrpc.getRedriveDeadLetterMethod(),
                         apis.queues().deadLetters()::redriveDeadLetter),
+                bind(
+                        QueueServiceGrpc.getListDeadLetterTasksMethod(),
+                        apis.queues().deadLetterTasks()::listTasks),
+                bind(
+                        QueueServiceGrpc.getCancelDeadLetterTaskMethod(),
+                        apis.queues().deadLetterTasks()::cancelTask),
                 bind(QueueServiceGrpc.getResetShareGroupMethod(), apis.queues().offsets()::resetShareGroup));
     }
 

@@ -4,19 +4,17 @@ import com.google.common.base.Strings;
 import com.google.common.primitives.Ints;
 import com.google.common.primitives.Longs;
 import com.google.protobuf.ByteString;
-import io.millrace.coordinator.share.SqsHeaders;
 import io.millrace.protocol.Base64Text;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.FifoTopics;
+import io.millrace.protocol.MessageIds;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.Record;
-import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,13 +32,8 @@ final class MessageCodec {
 
     private static final String BASE64 = "base64";
 
-    private static final String MESSAGE_ID = SqsHeaders.MESSAGE_ID;
     private static final String TRACE_HEADER = "sqs:trace-header";
     private static final String SENDER_ID = "sqs:sender-id";
-    private static final String SENT_MILLIS = "sqs:sent-millis";
-
-    /** The first topic of a message whose id comes from its position, so that it keeps the id as a dead letter. */
-    private static final String TOPIC_ID = "sqs:topic-id";
 
     /** Followed by the name of an attribute whose data type is not plain {@code String}. */
     private static final String TYPE_PREFIX = "sqs:type:";
@@ -66,12 +59,12 @@ final class MessageCodec {
                 addHeader(record, TYPE_PREFIX + name, attribute.type());
             }
         });
-        addHeader(record, MESSAGE_ID, message.id());
-        addHeader(record, TOPIC_ID, message.id() == null ? topicId : null);
+        addHeader(record, MessageIds.ID_HEADER, message.id());
+        addHeader(record, MessageIds.TOPIC_ID_HEADER, message.id() == null ? topicId : null);
         addHeader(record, DEDUPLICATION_ID, message.deduplicationId());
         addHeader(record, TRACE_HEADER, message.traceHeader());
         addHeader(record, SENDER_ID, message.senderId());
-        addHeader(record, SENT_MILLIS, message.sentMillis());
+        addHeader(record, MessageIds.SENT_MILLIS_HEADER, message.sentMillis());
         return record.build();
     }
 
@@ -121,17 +114,14 @@ final class MessageCodec {
         }
         byte[] key = bytesOf(record.key());
         return new SqsMessage(
-                text(headers, MESSAGE_ID)
-                        .filter(MessageText::isToken)
-                        .or(() -> idBeforeDeadLetter(headers))
-                        .orElseGet(() -> idAt(topicId, partition, record.offset())),
+                MessageIds.of(record, topicId, partition),
                 body.orElseGet(() -> base64(value)),
                 attributes,
                 key.length == 0 ? null : MessageText.decode(key).orElseGet(() -> base64(key)),
                 deduplicationId(headers).orElse(null),
                 text(headers, TRACE_HEADER).filter(MessageText::isTraceHeader).orElse(null),
                 text(headers, SENDER_ID).orElse(SqsQueue.ACCOUNT),
-                number(headers, SENT_MILLIS).orElse(record.timestampMillis()));
+                number(headers, MessageIds.SENT_MILLIS_HEADER).orElse(record.timestampMillis()));
     }
 
     /**
@@ -143,21 +133,6 @@ final class MessageCodec {
                 .filter(id -> !headers.containsKey(DEAD_LETTER_PREFIX + "errors.topic"))
                 .map(id -> id.substring(id.indexOf(SCOPE_SEPARATOR) + 1))
                 .filter(MessageText::isToken);
-    }
-
-    /** Returns a part of the position at which a dead letter has failed for the first time. */
-    private static Optional<Long> firstFailure(Map<String, byte[]> headers, String part) {
-        return number(headers, DEAD_LETTER_PREFIX + "first." + part)
-                .or(() -> number(headers, DEAD_LETTER_PREFIX + "errors." + part));
-    }
-
-    private static Optional<String> idBeforeDeadLetter(Map<String, byte[]> headers) {
-        Optional<Long> topicId = number(headers, TOPIC_ID);
-        Optional<Long> partition = firstFailure(headers, "partition");
-        Optional<Long> offset = firstFailure(headers, "offset");
-        return topicId.isPresent() && partition.isPresent() && offset.isPresent()
-                ? Optional.of(idAt(topicId.get(), partition.get().intValue(), offset.get()))
-                : Optional.empty();
     }
 
     /** Returns the queue that a dead letter came from, or empty for any other record. */
@@ -177,12 +152,6 @@ final class MessageCodec {
                 .filter(header -> header.key().equals(DEAD_LETTER_PREFIX + "errors." + name))
                 .findFirst()
                 .flatMap(header -> MessageText.decode(bytesOf(header.value())));
-    }
-
-    /** Returns the id of a message whose record has none. */
-    static String idAt(long topicId, int partition, long offset) {
-        return UUID.nameUUIDFromBytes((topicId + "/" + partition + "/" + offset).getBytes(StandardCharsets.UTF_8))
-                .toString();
     }
 
     /** Returns the {@code SequenceNumber} of a FIFO message. It has SQS's 20 digits, so it also sorts as text. */

@@ -3,6 +3,7 @@ package io.millrace.broker.listener.sqs;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
+import io.millrace.protocol.MessageIds;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResult;
 import io.millrace.protocol.v1.Record;
@@ -126,7 +127,7 @@ final class SendActions {
                             request.id(),
                             Objects.requireNonNullElseGet(
                                     message.id(),
-                                    () -> MessageCodec.idAt(queue.topicId(), position.partition(), position.offset())),
+                                    () -> MessageIds.at(queue.topicId(), position.partition(), position.offset())),
                             bodyMd5,
                             attributesMd5,
                             systemAttributesMd5,

@@ -26,6 +26,7 @@ final class SqsActions {
         all.addAll(new SendActions(apis, queues).actions());
         all.add(new ReceiveAction(apis.queues().shares(), queues).action());
         all.addAll(new SettleActions(apis.queues().shares(), queues, apis.errors()).actions());
+        all.addAll(new MoveTaskActions(apis.queues().deadLetterTasks(), queues, groups).actions());
 
         SortedMap<String, SqsAction<?>> byName = new TreeMap<>();
         all.forEach(action -> byName.put(action.name(), action));

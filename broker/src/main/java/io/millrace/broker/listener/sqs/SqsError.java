@@ -24,6 +24,7 @@ enum SqsError {
     RECEIPT_HANDLE_IS_INVALID(404, "ReceiptHandleIsInvalid", "ReceiptHandleIsInvalid"),
     /** SQS returns 400, but a Celery worker exits if a long poll gets that. SDKs recognize throttling by the code. */
     REQUEST_THROTTLED(503, "RequestThrottled", "RequestThrottled"),
+    RESOURCE_NOT_FOUND(404, "ResourceNotFoundException", "ResourceNotFoundException"),
     SERVICE_UNAVAILABLE(503, "ServiceUnavailable", "ServiceUnavailable"),
     /** SDKs compare their clock with the response's {@code Date} after this error, and correct their next request. */
     SIGNATURE_DOES_NOT_MATCH(403, "SignatureDoesNotMatch", "SignatureDoesNotMatch"),

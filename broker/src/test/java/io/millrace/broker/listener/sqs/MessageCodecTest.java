@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.MessageIds;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.Record;
@@ -74,7 +75,7 @@ class MessageCodecTest {
 
         SqsMessage message = MessageCodec.decode(letter, 9, 0);
 
-        assertThat(message.id()).isEqualTo(MessageCodec.idAt(1, 2, 3));
+        assertThat(message.id()).isEqualTo(MessageIds.at(1, 2, 3));
         assertThat(message.deduplicationId()).isNull();
         assertThat(message.attributes()).isEmpty();
     }
@@ -108,7 +109,7 @@ class MessageCodecTest {
         assertThat(message)
                 .usingRecursiveComparison()
                 .isEqualTo(new SqsMessage(
-                        MessageCodec.idAt(1, 0, 7), "/wA=", attributes, "/wA=", null, null, SqsQueue.ACCOUNT, 1_000L));
+                        MessageIds.at(1, 0, 7), "/wA=", attributes, "/wA=", null, null, SqsQueue.ACCOUNT, 1_000L));
         assertThat(MessageCodec.decode(new StoredRecord(0, 0, null, null, List.of()), 1, 0)
                         .body())
                 .isEmpty();

@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.net.ssl.TrustManager;
@@ -39,6 +40,7 @@ import software.amazon.awssdk.auth.credentials.AwsSessionCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.http.apache5.Apache5HttpClient;
 import software.amazon.awssdk.services.sqs.SqsClient;
+import software.amazon.awssdk.services.sqs.model.ListMessageMoveTasksResultEntry;
 import software.amazon.awssdk.services.sqs.model.SendMessageBatchRequestEntry;
 
 /** Tests authentication, ACLs, the audit log and quotas with the AWS SDK on a secure broker. */
@@ -286,6 +288,54 @@ class SqsSecurityTest {
                         "purge-share-group",
                         "delete-topic",
                         "delete-share-group"));
+    }
+
+    @Test
+    void moveTaskHasTheRightsOfItsCaller() throws IOException {
+        var _ = security.createUser(CreateUserRequest.newBuilder()
+                .setName("dave")
+                .setPassword(PASSWORD)
+                .build());
+        String source = SqsQueue.arn("unpaid");
+        try (SqsClient admin = client(newKey(TestBroker.ADMIN));
+                SqsClient dave = client(newKey("dave"))) {
+            admin.createQueue(request -> request.queueName("unpaid"));
+            admin.createQueue(request -> request.queueName("bills")
+                    .attributesWithStrings(Map.of(
+                            "RedrivePolicy", "{\"maxReceiveCount\":1,\"deadLetterTargetArn\":\"" + source + "\"}")));
+            admin.sendMessage(request -> request.queueUrl("bills").messageBody("bill"));
+            for (String queue : List.of("bills", "unpaid")) {
+                assertThat(admin.receiveMessage(request -> request.queueUrl(queue)
+                                        .waitTimeSeconds(20)
+                                        .visibilityTimeout(0))
+                                .messages())
+                        .hasSize(1);
+            }
+            Supplier<ListMessageMoveTasksResultEntry> move = () -> {
+                dave.startMessageMoveTask(request -> request.sourceArn(source));
+                return Await.until(
+                        "the task has ended",
+                        () -> dave.listMessageMoveTasks(request -> request.sourceArn(source))
+                                .results()
+                                .getFirst(),
+                        task -> !task.status().equals("RUNNING"));
+            };
+
+            for (var type : List.of(AclBinding.ResourceType.TOPIC, AclBinding.ResourceType.GROUP)) {
+                assertFails("AccessDenied", move::get);
+                grantToDave(allow(AclBinding.Operation.READ, "unpaid").setResourceType(type));
+            }
+            assertThat(move.get().failureReason())
+                    .isEqualTo("User:dave lacks WRITE on topic bills from host 127.0.0.1");
+            grantToDave(allow(AclBinding.Operation.WRITE, "bills"));
+            assertThat(move.get().approximateNumberOfMessagesMoved()).isEqualTo(1);
+        }
+    }
+
+    private static void grantToDave(AclBinding.Builder right) {
+        var _ = security.createAcls(CreateAclsRequest.newBuilder()
+                .addAcls(right.setPrincipal("User:dave"))
+                .build());
     }
 
     /** Grants the rights one by one, and checks that the call succeeds only with the last. */

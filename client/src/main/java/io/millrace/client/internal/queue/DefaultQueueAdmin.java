@@ -119,7 +119,17 @@ public final class DefaultQueueAdmin implements QueueAdmin {
 
     @Override
     public DeadLetter deadLetter(String topic, int partition, long offset) {
+        return deadLetter(topic, "", partition, offset);
+    }
+
+    @Override
+    public DeadLetter deadLetter(String topic, TopicPartition partition, long offset) {
+        return deadLetter(topic, partition.topic(), partition.partition(), offset);
+    }
+
+    private DeadLetter deadLetter(String topic, String deadLetterTopic, int partition, long offset) {
         var request = GetDeadLetterRequest.newBuilder()
+                .setDeadLetterTopic(deadLetterTopic)
                 .setTopic(topic)
                 .setPartition(partition)
                 .setOffset(offset);
@@ -140,7 +150,17 @@ public final class DefaultQueueAdmin implements QueueAdmin {
 
     @Override
     public void redriveDeadLetter(String group, String topic, int partition, long offset) {
+        redriveDeadLetter(group, topic, "", partition, offset);
+    }
+
+    @Override
+    public void redriveDeadLetter(String group, String topic, TopicPartition partition, long offset) {
+        redriveDeadLetter(group, topic, partition.topic(), partition.partition(), offset);
+    }
+
+    private void redriveDeadLetter(String group, String topic, String deadLetterTopic, int partition, long offset) {
         var request = RedriveDeadLetterRequest.newBuilder()
+                .setDeadLetterTopic(deadLetterTopic)
                 .setGroup(group)
                 .setTopic(topic)
                 .setPartition(partition)

@@ -35,8 +35,10 @@ final class QueueResponses {
     }
 
     static DeadLetter deadLetter(String topic, io.millrace.protocol.v1.DeadLetter letter) {
+        // A broker of release 4.0.0 does not name the topic.
+        String holder = letter.getDeadLetterTopic().isEmpty() ? topic + ".dlq" : letter.getDeadLetterTopic();
         return new DeadLetter(
-                record(new TopicPartition(topic + ".dlq", letter.getPartition()), letter.getRecord()),
+                record(new TopicPartition(holder, letter.getPartition()), letter.getRecord()),
                 letter.getGroup(),
                 letter.getOriginalPartition(),
                 letter.getOriginalOffset(),

@@ -33,14 +33,14 @@ final class MessageInspector {
         this.clientIds = clientIds;
     }
 
-    /** Returns empty if the group does not consume the partition. */
+    /** Returns empty if the group does not consume the partition, and is not the queue of its topic. */
     Optional<ShareReply.GroupTrace> trace(ShareCommand.TraceMessage query) {
         PartitionKey partition = CommonMessages.decode(query.getPartition());
         long offset = query.getOffset();
-        StoredCursor cursor = state.cursors.get(partition);
-        if (cursor == null) {
+        if (!state.cursors.containsKey(partition) && !state.name.equals(query.getTopic())) {
             return Optional.empty();
         }
+        StoredCursor cursor = state.cursors.getOrDefault(partition, StoredCursor.getDefaultInstance());
         StoredCursor redrive = state.cursors.getOrDefault(
                 new PartitionKey(partition.topicId(), ShareEffect.REDRIVE_PARTITION),
                 StoredCursor.getDefaultInstance());
@@ -54,6 +54,9 @@ final class MessageInspector {
                 .setReadCommitted(state.settings().readCommitted())
                 .setDiscards(!defaults.writesDeadLetters(partition.topicId()))
                 .setDeadLettered(cursor.getDeadLettered())
+                .setDeadLetterQueue(state.settings().deadLetterTopic())
+                .setPurges(cursor.getPurges())
+                .setLost(cursor.getLost())
                 .setRedrive(redrive);
         state.lanes
                 .chunksOf(partition)
@@ -73,7 +76,8 @@ final class MessageInspector {
                 .filter(message -> message.stored.getOffset() == offset
                         && message.partition().equals(partition))
                 .findFirst()
-                .ifPresent(message -> trace.setMessage(describe(message)));
+                .ifPresent(message -> trace.setMessage(describe(message))
+                        .setIsMoving(message.delivery().hasMove()));
         return Optional.of(trace.build());
     }
 

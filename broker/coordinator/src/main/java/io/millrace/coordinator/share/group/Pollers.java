@@ -80,6 +80,12 @@ final class Pollers {
         }
     }
 
+    /** Returns the address from which a recent poll came, or an empty string if it is not known. */
+    String hostOf(long requestId) {
+        Host host = hosts.get(PollOrigin.ofRequest(requestId).hostHash());
+        return host == null ? "" : host.address();
+    }
+
     /** Returns at most as many workers as a group can have members. Takes linear time in the leases and waits. */
     List<ShareReply.MemberSummary> describe() {
         if (hosts.isEmpty()) {

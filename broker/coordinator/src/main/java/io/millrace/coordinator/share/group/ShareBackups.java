@@ -204,6 +204,9 @@ public final class ShareBackups {
      * becomes failed again, because the other cluster cannot finish either of them.
      */
     private static StoredDelivery.Builder portableDelivery(MessageRange message) {
+        if (message.delivery().hasMove()) { // The copy may not have its new record, so it stays in its queue.
+            return message.next(Status.AVAILABLE);
+        }
         return switch (message.status()) {
             case LEASED ->
                 message.next(Status.AVAILABLE).setCount(message.delivery().getCount() - 1);

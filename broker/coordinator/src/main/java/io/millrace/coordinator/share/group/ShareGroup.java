@@ -7,6 +7,7 @@ import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.format.Identity;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredShareGroup;
 import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.runtime.CommonMessages;
@@ -20,6 +21,7 @@ import io.millrace.coordinator.share.protocol.ShareEffect;
 import io.millrace.coordinator.share.protocol.ShareMessages;
 import io.millrace.coordinator.share.protocol.ShareResult;
 import io.millrace.coordinator.share.protocol.ShareSettings;
+import io.millrace.coordinator.share.redrive.DeadLetterTasks;
 import io.millrace.coordinator.share.scan.EvictionPolicy;
 import io.millrace.coordinator.share.scan.LanePlanner;
 import io.millrace.coordinator.share.scan.MemoryBudget;
@@ -29,6 +31,7 @@ import io.millrace.coordinator.share.state.GroupMemory;
 import io.millrace.coordinator.share.state.SafeDefaults;
 import io.millrace.coordinator.share.state.ShareContext;
 import io.millrace.coordinator.share.state.ShareGroupState;
+import io.millrace.coordinator.share.state.UnfinishedOffsets;
 import io.millrace.errors.ApiError;
 import io.millrace.errors.GroupError;
 import io.millrace.errors.RequestError;
@@ -50,6 +53,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Function;
 import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 
@@ -108,6 +112,7 @@ final class ShareGroup {
     private final EvictionPolicy eviction;
     private final FifoOrder fifoOrder;
     final DeadLetterPlanner deadLetters;
+    final DeadLetterTasks tasks;
     private final SafeDefaults defaults;
     private final MessageExpiry expiry;
     private final Pollers pollers;
@@ -149,7 +154,8 @@ final class ShareGroup {
         this.retries = new RetryLanes(state, context);
         this.eviction = new EvictionPolicy(state, context, retries);
         this.fifoOrder = new FifoOrder(state, context);
-        this.deadLetters = new DeadLetterPlanner(state, context);
+        this.deadLetters = new DeadLetterPlanner(state, context, this::describeConsumer);
+        this.tasks = new DeadLetterTasks(state, context, scans);
         this.defaults = new SafeDefaults(state, context);
         this.expiry = new MessageExpiry(state, context, scans);
         this.pollers = new Pollers(state, context, leases.waiters);
@@ -158,6 +164,7 @@ final class ShareGroup {
     void onLoaded() {
         state.setReserved(state.cost());
         eviction.onLoaded();
+        tasks.onLoaded();
         chargeOwner();
         if (state.header().getHasMembers()) {
             rejoinUntilMillis = context.nowMillis() + state.settings().heartbeatMillis() + REJOIN_MILLIS;
@@ -182,6 +189,7 @@ final class ShareGroup {
             }
             case ShareResult.DeadLettersWritten written -> deadLetters.onWritten(written);
             case ShareResult.DeadLettersFailed failed -> deadLetters.onFailed(failed);
+            case ShareResult.OfRedrive ofRedrive -> tasks.onResult(ofRedrive);
         }
     }
 
@@ -270,6 +278,26 @@ final class ShareGroup {
     ShareReply redriveOne(StoredShareMessage letter, LongPredicate isDeleted) {
         adoptIfWithoutConsumer();
         return scans.redriveOne(letter, isDeleted);
+    }
+
+    /** Runs a redrive or a purge of the group's own topic, which is a dead-letter queue. */
+    ShareReply takeLetters(Function<DeadLetterTasks, ShareReply> command) {
+        useNativeDefaultsIfNew();
+        ShareReply reply = command.apply(tasks);
+        adoptIfWithoutConsumer();
+        return reply;
+    }
+
+    /** Returns what is known about the last consumer of a failed message: its name, its host and its principal. */
+    private String describeConsumer(StoredDelivery failed) {
+        Session session = members.get(failed.getMemberId());
+        String principal = ShareContext.principalOf(failed.getMemberId());
+        String name = session == null ? "" : session.clientId();
+        String host = session == null
+                ? pollers.hostOf(failed.getRequestId())
+                : session.host().replace("/", "");
+        String worker = name.isEmpty() || host.isEmpty() ? name + host : name + " at " + host;
+        return worker.isEmpty() || principal.isEmpty() ? worker + principal : worker + " as " + principal;
     }
 
     ShareReply heartbeat(ShareCommand command, LongPredicate isDeleted) {
@@ -465,7 +493,9 @@ final class ShareGroup {
                 : Math.min(
                         checkAtMillis,
                         isActive()
-                                ? Math.min(leases.nextDeadlineMillis(), scans.nextDeadlineMillis())
+                                ? Math.min(
+                                        Math.min(leases.nextDeadlineMillis(), scans.nextDeadlineMillis()),
+                                        tasks.nextDeadlineMillis())
                                 : Long.MAX_VALUE);
     }
 
@@ -527,6 +557,7 @@ final class ShareGroup {
         }
         leases.serveWaiters();
         deadLetters.startWrites();
+        tasks.advance();
         retries.moveIfNeeded();
         // The reservation is updated before scans start, because they depend on the memory that is left.
         state.setReserved(new MemoryBudget(state, context).reservation());
@@ -627,7 +658,14 @@ final class ShareGroup {
 
     ShareReply describe(ShareCommand.Describe command, int brokerId) {
         expiry.skip(command.getFirstUnexpired());
-        return describe(brokerId);
+        if (!command.hasMessages()) {
+            return describe(brokerId);
+        }
+        ShareCommand.Offsets wanted = command.getMessages();
+        var places =
+                new UnfinishedOffsets(state, CommonMessages.decode(wanted.getPartition()), wanted.getOffsetsList());
+        return reply().setDescribed(ShareReply.Described.newBuilder().setUnfinished(places.toReply()))
+                .build();
     }
 
     ShareReply describe(int brokerId) {
@@ -642,6 +680,7 @@ final class ShareGroup {
                 .setMemoryFull(new MemoryBudget(state, context).isFull())
                 .addAllExpressionFailures(scans.failedExpressions.describe())
                 .setExpressionAuthors(state.expressionAuthors())
+                .addAllTasks(tasks.summaries())
                 .setCoordinator(brokerId);
         expiry.cutoffMillis().ifPresent(described::setExpiredBeforeMillis);
         new ProgressReport(state, context).addTo(described);

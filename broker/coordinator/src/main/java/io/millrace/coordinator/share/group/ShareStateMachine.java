@@ -27,6 +27,7 @@ import io.millrace.coordinator.share.protocol.ShareLimits;
 import io.millrace.coordinator.share.protocol.ShareMessages;
 import io.millrace.coordinator.share.protocol.ShareResult;
 import io.millrace.coordinator.share.protocol.ShareSettings;
+import io.millrace.coordinator.share.redrive.DeadLetterTasks;
 import io.millrace.coordinator.share.state.GroupMemory;
 import io.millrace.coordinator.share.state.MessageRange;
 import io.millrace.coordinator.share.state.RangeEncoding;
@@ -229,6 +230,11 @@ public final class ShareStateMachine
             case RESOLVE_DEAD_LETTERS ->
                 decide(command, group -> group.resolveDeadLetters(command.getResolveDeadLetters(), isDeleted));
             case REDRIVE_ONE -> decide(command, group -> group.redriveOne(command.getRedriveOne(), isDeleted));
+            case START_TASK ->
+                takeLetters(command, command.getStartTask().getTopic(), tasks -> tasks.start(command.getStartTask()));
+            case MOVE_ONE ->
+                takeLetters(command, command.getMoveOne().getTopic(), tasks -> tasks.moveOne(command.getMoveOne()));
+            case CANCEL_TASK -> decide(command, group -> group.tasks.cancel(command.getCancelTask()));
             case EXPORT_STATE -> decide(command, group -> backups.export(group.state, command.getExportState()));
             case IMPORT_STATE -> importState(command);
             case READ_COPY ->
@@ -309,6 +315,13 @@ public final class ShareStateMachine
         return isDeleted.test(topic.getId())
                 ? rejected(new TopicError.UnknownTopic(topic.getName()))
                 : decide(command, group -> group.poll(command.getAcquire()));
+    }
+
+    private ShareReply takeLetters(
+            ShareCommand command, ShareCommand.SubscribedTopic queue, Function<DeadLetterTasks, ShareReply> decision) {
+        return isDeleted.test(queue.getId())
+                ? rejected(new TopicError.UnknownTopic(queue.getName()))
+                : decide(command, group -> group.takeLetters(decision));
     }
 
     /** Validates first, so that invalid settings create no group. */
@@ -548,6 +561,9 @@ public final class ShareStateMachine
         if (effect instanceof ShareEffect.WriteDeadLetters write) {
             ShareGroup group = groups.get(write.group());
             return group != null && group.deadLetters.find(write, index).isPresent();
+        } else if (effect instanceof ShareEffect.MoveLetters move) {
+            ShareGroup group = groups.get(move.group());
+            return group != null && group.tasks.moves.find(move, index).isPresent();
         }
         return true;
     }
@@ -555,11 +571,17 @@ public final class ShareStateMachine
     @Override
     public StateChange<KeyedRecord<StoredShareRecord>, ShareReply> skip(Effect effect, int index, long nowMillis) {
         context.setNowMillis(nowMillis + wallOffsetMillis);
-        ShareEffect.WriteDeadLetters write = (ShareEffect.WriteDeadLetters) effect;
-        ShareGroup group = Objects.requireNonNull(groups.get(write.group()));
-        group.state.finish(List.of(group.deadLetters.find(write, index).orElseThrow()), ShareEffect.Outcome.LOST);
+        ShareGroup group;
+        if (effect instanceof ShareEffect.MoveLetters move) {
+            group = Objects.requireNonNull(groups.get(move.group()));
+            group.tasks.moves.skip(move, index);
+        } else {
+            ShareEffect.WriteDeadLetters write = (ShareEffect.WriteDeadLetters) effect;
+            group = Objects.requireNonNull(groups.get(write.group()));
+            group.state.finish(List.of(group.deadLetters.find(write, index).orElseThrow()), ShareEffect.Outcome.LOST);
+        }
         group.advance();
-        return takeChange(write.group());
+        return takeChange(group.state.name);
     }
 
     @Override

@@ -464,6 +464,11 @@ public final class LaneTable {
         return chunks.values();
     }
 
+    /** Returns a chunk that must exist. */
+    public Chunk chunk(long id) {
+        return Objects.requireNonNull(chunks.get(id));
+    }
+
     /** Returns the highest id in use, or 0. */
     public long lastId() {
         return chunks.isEmpty() ? 0 : chunks.lastKey();

@@ -6,6 +6,8 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.NavigableSet;
+import java.util.function.BiConsumer;
 
 /**
  * Ascending offsets in run-length encoding. Not thread-safe.
@@ -123,6 +125,31 @@ public final class OffsetRuns {
             }
         }
         return part;
+    }
+
+    /** Returns a copy without some offsets. */
+    public OffsetRuns without(NavigableSet<Long> removed) {
+        OffsetRuns rest = new OffsetRuns();
+        forEachRun((from, to) -> {
+            long next = from;
+            for (long offset : removed.subSet(from, to)) {
+                if (next < offset) {
+                    rest.add(next, offset);
+                }
+                next = offset + 1;
+            }
+            if (next < to) {
+                rest.add(next, to);
+            }
+        });
+        return rest;
+    }
+
+    /** Passes the first offset and the exclusive end of each run, in ascending order. Runs may be adjacent. */
+    public void forEachRun(BiConsumer<Long, Long> action) {
+        for (Reader run = reader(); run.next(); ) {
+            action.accept(run.from, run.to);
+        }
     }
 
     public List<Long> lowest(int countMax) {

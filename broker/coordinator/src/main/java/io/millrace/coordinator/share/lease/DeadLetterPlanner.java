@@ -1,6 +1,9 @@
 package io.millrace.coordinator.share.lease;
 
+import io.millrace.common.net.ClientText;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.filter.ExpressionError;
+import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.coordinator.share.protocol.MessageLocation;
 import io.millrace.coordinator.share.protocol.ShareEffect;
@@ -20,6 +23,7 @@ import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
@@ -36,11 +40,15 @@ public final class DeadLetterPlanner {
     /** The approximate size of those headers without the group and the reason. */
     private static final int FIXED_HEADER_BYTES = 128;
 
+    /** Keeps the description of the last consumer within {@link #HEADER_BYTES}. */
+    private static final int CONSUMER_LENGTH_MAX = 160;
+
     private static final int WRITES_PER_TOPIC_MAX = 100;
 
     private final ShareGroupState state;
     private final ShareContext context;
     private final SafeDefaults defaults;
+    private final Function<StoredDelivery, String> consumers;
 
     /**
      * The write number of each attempt in flight, by effect id. A write has at most one attempt at a time. The map is
@@ -51,7 +59,9 @@ public final class DeadLetterPlanner {
     /** The latest failure of each unfinished write. Only a write in this map can be overtaken. */
     private final Map<Long, ShareResult.FailureScope> failuresByNumber = new HashMap<>();
 
-    public DeadLetterPlanner(ShareGroupState state, ShareContext context) {
+    /** @param consumers describes the last consumer of a failed message */
+    public DeadLetterPlanner(ShareGroupState state, ShareContext context, Function<StoredDelivery, String> consumers) {
+        this.consumers = consumers;
         this.state = state;
         this.context = context;
         this.defaults = new SafeDefaults(state, context);
@@ -86,7 +96,7 @@ public final class DeadLetterPlanner {
                         effectId,
                         topicId,
                         writeOf(writing.first()),
-                        writing.stream().map(DeadLetterPlanner::describe).toList(),
+                        writing.stream().map(this::describe).toList(),
                         state.consumer(),
                         writing.stream().mapToLong(this::chargedBytes).sum(),
                         state.settings().deadLetterTopic(),
@@ -140,11 +150,14 @@ public final class DeadLetterPlanner {
         return new WriteId(state.header().getWriter(), writing.delivery().getWriteNumber());
     }
 
-    private static ShareEffect.FailedMessage describe(MessageRange message) {
+    private ShareEffect.FailedMessage describe(MessageRange message) {
+        var deliveries = new ShareEffect.Deliveries(
+                message.attempts(), ClientText.escape(consumers.apply(message.delivery()), CONSUMER_LENGTH_MAX));
         return new ShareEffect.FailedMessage(
                 message.location(),
                 Math.max(0, message.attempts() - 1),
-                message.delivery().getReason());
+                message.delivery().getReason(),
+                Optional.of(deliveries).filter(_ -> context.featureLevel() >= FeatureRange.RELEASE_5_LEVEL));
     }
 
     private long chargedBytes(MessageRange message) {

@@ -708,7 +708,7 @@ public final class LeaseManager {
                         reason.isEmpty() ? "released with no retries left" : reason,
                         action.getFailedAlone());
             case REJECT -> {
-                state.transition(held, message -> failed(message, reason.isEmpty() ? "rejected" : reason));
+                state.transition(held, message -> message.nextFailed(reason.isEmpty() ? "rejected" : reason));
                 breaker.record(true, held);
             }
             case RENEW -> {
@@ -851,7 +851,7 @@ public final class LeaseManager {
             // A consumer that chooses the duration 0 wants the message to be available at once.
             long backoffMillis = lease.getLeaseMillis() == 0 ? 0 : settings.backoffAfter(message.attempts());
             return !defaults.hasRetryLeft(message)
-                    ? failed(message, reason)
+                    ? message.nextFailed(reason)
                     : delayed(message, delayMillis.orElse(backoffMillis))
                             .setMemberId(lateMemberId)
                             .setFailedAlone(failedAlone);
@@ -862,10 +862,6 @@ public final class LeaseManager {
         return delayMillis == 0
                 ? message.next(Status.AVAILABLE)
                 : message.nextDelayed(context.nowMillis(), delayMillis);
-    }
-
-    private static StoredDelivery.Builder failed(MessageRange message, String reason) {
-        return message.next(Status.FAILED).setReason(reason);
     }
 
     public long nextDeadlineMillis() {
@@ -890,6 +886,6 @@ public final class LeaseManager {
                 retried,
                 message -> message.next(Status.AVAILABLE)
                         .setMemberId(message.delivery().getMemberId()));
-        state.transition(outlived, message -> failed(message, "the time to live expired"));
+        state.transition(outlived, message -> message.nextFailed("the time to live expired"));
     }
 }

@@ -6,7 +6,9 @@ import io.millrace.coordinator.transfer.model.WriteId;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.v1.DeadLetterTask;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.LongFunction;
 
 /** Work that a share coordinator does on other partitions. */
@@ -82,7 +84,16 @@ public sealed interface ShareEffect extends Effect {
         }
     }
 
-    record FailedMessage(MessageLocation location, int retryCount, String reason) {}
+    /**
+     * The deliveries of a dead letter.
+     *
+     * @param count without the postponed ones
+     * @param lastConsumer a description for operators, or empty if the consumer is not known
+     */
+    record Deliveries(int count, String lastConsumer) {}
+
+    /** @param deliveries empty below feature level 7, whose brokers would deliver their headers in a redrive */
+    record FailedMessage(MessageLocation location, int retryCount, String reason, Optional<Deliveries> deliveries) {}
 
     /**
      * Copies messages of one partition to a dead-letter topic, and results in {@link ShareResult.DeadLettersWritten}.
@@ -142,6 +153,76 @@ public sealed interface ShareEffect extends Effect {
             MessageLocation at = messages.get(index).location();
             String source = topic + "-" + at.partition().partition() + "@" + at.offset();
             return new Description("dead-letter", group, topic, source, target(topic));
+        }
+    }
+
+    /**
+     * Reads a dead-letter queue for a task. It results in {@link ShareResult.LettersSelected} or
+     * {@link ShareResult.SelectionRefused}.
+     */
+    record SelectLetters(
+            String group,
+            long id,
+            PartitionKey partition,
+            long offset,
+            int recordsMax,
+            DeadLetterTask task,
+            RunAs runAs)
+            implements ShareEffect {
+        @Override
+        public String tenant() {
+            return runAs.owner().principalOr(group);
+        }
+
+        @Override
+        public boolean isReadOnly() {
+            return true;
+        }
+
+        @Override
+        public String toString() {
+            return "reading the dead-letter queue " + group + " from offset " + offset;
+        }
+    }
+
+    /**
+     * Writes letters of a dead-letter queue to a partition as new messages. It results in
+     * {@link ShareResult.LettersMoved} or {@link ShareResult.DestinationDeleted}.
+     */
+    record MoveLetters(
+            String group, long id, WriteId write, List<MessageLocation> letters, PartitionKey target, RunAs runAs)
+            implements ShareEffect {
+        @Override
+        public String tenant() {
+            return runAs.owner().principalOr(group);
+        }
+
+        @Override
+        public String toString() {
+            return "redriving " + letters.size() + " dead letters of " + group;
+        }
+
+        @Override
+        public Object retryKey() {
+            return write;
+        }
+
+        @Override
+        public int recordCount() {
+            return letters.size();
+        }
+
+        @Override
+        public boolean writesMessages() {
+            return true;
+        }
+
+        @Override
+        public Description describe(int index, LongFunction<String> topicNames) {
+            MessageLocation at = letters.get(index);
+            String topic = topicNames.apply(at.partition().topicId());
+            String source = topic + "-" + at.partition().partition() + "@" + at.offset();
+            return new Description("redrive", group, topic, source, topicNames.apply(target.topicId()));
         }
     }
 

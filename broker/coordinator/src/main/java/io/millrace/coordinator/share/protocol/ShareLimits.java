@@ -28,7 +28,7 @@ public record ShareLimits(
     /** The leases of one group. Amazon SQS allows as many messages in flight. */
     public static final int LEASES_MAX = 120_000;
 
-    /** The individually redriven dead letters that a group remembers. */
+    /** The individually redriven dead letters that a group remembers, or has still to write. */
     public static final int SINGLE_REDRIVES_MAX = 1_000;
 
     /** The scans that one coordinator may have in flight. */

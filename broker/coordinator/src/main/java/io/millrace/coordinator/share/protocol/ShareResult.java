@@ -69,4 +69,23 @@ public sealed interface ShareResult extends Effect.Result {
 
     /** The result of an attempt at writing dead letters that must be repeated. */
     record DeadLettersFailed(String group, long effectId, FailureScope scope) implements ShareResult {}
+
+    /** The result of a step of a redrive or a purge of a dead-letter queue. */
+    sealed interface OfRedrive extends ShareResult {}
+
+    /** @param letters in the order of the log */
+    record LettersSelected(
+            String group, long effectId, List<SelectedLetter> letters, long nextOffset, long logStartOffset)
+            implements OfRedrive {}
+
+    /** The result of a selection whose topic is deleted, or whose user may no longer read it. */
+    record SelectionRefused(String group, long effectId, String reason) implements OfRedrive {}
+
+    /** @param lost the letters whose records no longer exist */
+    record LettersMoved(String group, long effectId, Set<MessageLocation> lost) implements OfRedrive {}
+
+    /** The result of an attempt at a move that must be repeated. */
+    record MoveFailed(String group, long effectId) implements OfRedrive {}
+
+    record DestinationDeleted(String group, long effectId) implements OfRedrive {}
 }

@@ -204,7 +204,7 @@ public final class MemoryBudget {
      * Returns how many more messages the group may track, which can be negative. The group may always track
      * {@link #trackedMin} messages, so it can still drain its lanes if they have used up its limit.
      */
-    int capacity() {
+    public int capacity() {
         return Math.max(trackedMin - state.trackedCount(), availableFor(Use.DELIVERY));
     }
 

@@ -7,6 +7,7 @@ import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.format.StoredDelivery.Status;
+import io.millrace.coordinator.format.StoredPurges;
 import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.format.StoredShareReset;
 import io.millrace.coordinator.share.lane.Lane;
@@ -36,6 +37,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.LongPredicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -169,12 +171,28 @@ public final class ScanPlanner {
         }
         StoredShareReset.Builder reset = StoredShareReset.newBuilder();
         addCursors(starts.build(), reset);
+        addPurgedOffsets(reset);
         StoredCursor redrive = state.cursors.get(new PartitionKey(topicId, ShareEffect.REDRIVE_PARTITION));
         if (redrive != null) {
-            reset.addCursors(pruned(redrive.toBuilder().setPosition(redrive.getEndOffset())));
+            reset.addCursors(pruned(redrive.toBuilder().setPosition(redrive.getEndOffset()))
+                    .setPurges(StoredPurges.getDefaultInstance())); // A trace only needs to know that there was one.
         }
         write(reset);
         return ShareMessages.DONE;
+    }
+
+    private void addPurgedOffsets(StoredShareReset.Builder purge) {
+        Map<PartitionKey, List<MessageRange>> tracked =
+                state.ranges.stream().collect(Collectors.groupingBy(MessageRange::source));
+        for (StoredCursor.Builder cursor : purge.getCursorsBuilderList()) {
+            PartitionKey key = new PartitionKey(cursor.getTopicId(), cursor.getPartition());
+            long position = state.cursors
+                    .getOrDefault(key, StoredCursor.getDefaultInstance())
+                    .getPosition();
+            cursor.setPurges(new PurgedOffsets(cursor.getPurges())
+                    .addUnfinished(state, key, tracked.getOrDefault(key, List.of()), position, cursor.getPosition())
+                    .toStored());
+        }
     }
 
     private Optional<ApiError> checkResettable(
@@ -203,6 +221,11 @@ public final class ScanPlanner {
                     : StoredCursor.newBuilder().setTopicId(topicId).setPartition(partition);
             Long offset = start.getOffsetsMap().get(partition);
             if (offset != null) {
+                if (cursor.hasPurges()) {
+                    cursor.setPurges(new PurgedOffsets(cursor.getPurges())
+                            .removeFrom(offset)
+                            .toStored());
+                }
                 reset.addCursors(cursor.setPosition(offset < 0 ? ShareEffect.UNDECIDED : offset)
                         .setSkippedEnd(0));
             } else if (known == null) {
@@ -277,11 +300,16 @@ public final class ScanPlanner {
         StoredCursor cursor = state.cursors.get(key);
         long position = cursor == null ? ShareEffect.UNDECIDED : cursor.getPosition();
         if (cursor != null && position < firstUnexpired && (position >= 0 || position == ShareEffect.EARLIEST)) {
-            state.write(cursor.toBuilder().setPosition(firstUnexpired));
-            currentScanIds.remove(key);
+            jump(key, firstUnexpired);
             long skipped = position < 0 ? 0 : context.gaps().apply(key).countOffsets(position, firstUnexpired);
             state.countFinished(key, Outcome.LOST, skipped);
         }
+    }
+
+    /** Moves a cursor forward without a scan. The result of a scan in flight would move it back, and is ignored. */
+    void jump(PartitionKey key, long position) {
+        state.write(Objects.requireNonNull(state.cursors.get(key)).toBuilder().setPosition(position));
+        currentScanIds.remove(key);
     }
 
     /** Redrives or purges all unresolved dead letters of a topic below an offset. */
@@ -301,6 +329,9 @@ public final class ScanPlanner {
             }
             cursor.setResolvedOffset(command.getEndOffset())
                     .setEndOffset(command.getRedrive() ? command.getEndOffset() : cursor.getEndOffset());
+            if (!command.getRedrive()) {
+                cursor.setPurges(StoredPurges.getDefaultInstance()); // A trace needs to know that there was one.
+            }
         }
         state.write(pruned(cursor)); // also without a change, so that a deposed coordinator cannot confirm it
         return ShareMessages.DONE;

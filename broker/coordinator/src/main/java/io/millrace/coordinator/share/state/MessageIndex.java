@@ -33,6 +33,9 @@ public final class MessageIndex {
     public final NavigableMap<PartitionKey, NavigableSet<MessageRange>> failedBySource = new TreeMap<>();
     public final NavigableMap<Long, NavigableSet<MessageRange>> writingByNumber = new TreeMap<>();
 
+    /** The FAILED and WRITING messages that leave a dead-letter queue. They are not in the two maps above. */
+    public final NavigableSet<MessageRange> moving = new TreeSet<>();
+
     public final MessageTimers timers = new MessageTimers();
 
     boolean deadLettersFailing;
@@ -209,6 +212,10 @@ public final class MessageIndex {
     }
 
     private void link(MessageRange message, long nowMillis) {
+        if (message.delivery.hasMove()) {
+            moving.add(message);
+            return;
+        }
         long expiryMillis = settings.ttlMillis() == 0
                 ? Long.MAX_VALUE
                 : Math.min(message.stored.getTimestampMillis(), Long.MAX_VALUE / 2) + settings.ttlMillis();
@@ -253,6 +260,10 @@ public final class MessageIndex {
     }
 
     private void unlink(MessageRange message) {
+        if (message.delivery.hasMove()) {
+            moving.remove(message);
+            return;
+        }
         timers.schedule(message, Long.MAX_VALUE);
         if (message.acceptsLateAcknowledgement()) {
             removeByOffsets(endedLeases, message);

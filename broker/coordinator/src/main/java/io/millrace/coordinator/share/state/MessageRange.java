@@ -162,6 +162,14 @@ public final class MessageRange implements Comparable<MessageRange> {
                 .setFirstPollMillis(delivery.getFirstPollMillis());
     }
 
+    /** Returns the state in which the messages wait to become dead letters, which name their last consumer. */
+    public StoredDelivery.Builder nextFailed(String reason) {
+        return next(StoredDelivery.Status.FAILED)
+                .setReason(reason)
+                .setMemberId(delivery.getMemberId())
+                .setRequestId(delivery.getRequestId());
+    }
+
     /** Returns whether the lease of a poll has ended, and the messages have not been delivered or failed since. */
     public boolean acceptsLateAcknowledgement() {
         return (status() == StoredDelivery.Status.AVAILABLE || status() == StoredDelivery.Status.DELAYED)

@@ -164,6 +164,12 @@ public final class ShareContext {
         return memberKey.split("\n", 2)[0];
     }
 
+    /** Returns the principal in a member key, which is empty without security. */
+    public static String principalOf(String memberKey) {
+        int separator = memberKey.indexOf('\n');
+        return separator < 0 ? "" : memberKey.substring(separator + 1);
+    }
+
     public StateChange<KeyedRecord<StoredShareRecord>, ShareReply> takeChange() {
         StateChange<KeyedRecord<StoredShareRecord>, ShareReply> change =
                 new StateChange<>(records, completions, effects);

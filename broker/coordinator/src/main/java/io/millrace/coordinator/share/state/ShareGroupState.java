@@ -649,7 +649,9 @@ public final class ShareGroupState {
                         : next == Status.AVAILABLE || next == Status.FAILED;
             case FAILED -> next == Status.WRITING;
             // A write may have succeeded unnoticed, so its messages must not be delivered or join another write.
-            case WRITING, FINISHED, UNRECOGNIZED -> false;
+            // A letter returns to its dead-letter queue if its target is deleted, or if an operator skips it.
+            case WRITING -> next == Status.AVAILABLE && message.delivery.hasMove();
+            case FINISHED, UNRECOGNIZED -> false;
         };
     }
 
@@ -665,9 +667,9 @@ public final class ShareGroupState {
         return switch (outcome) {
             case ACKNOWLEDGED -> message.status() == Status.LEASED || message.acceptsLateAcknowledgement();
             case DISCARDED -> message.status() == Status.FAILED;
-            case DEAD_LETTERED -> message.status() == Status.WRITING;
+            case DEAD_LETTERED, REDRIVEN -> message.status() == Status.WRITING;
             case LOST -> true;
-            case DELIVERED, RETRIED, POSTPONED, REDRIVEN, FILTER_FAILED, PRIORITY_FAILED, FAIRNESS_KEY_FAILED -> false;
+            case DELIVERED, RETRIED, POSTPONED, FILTER_FAILED, PRIORITY_FAILED, FAIRNESS_KEY_FAILED -> false;
         };
     }
 
